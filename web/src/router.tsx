@@ -96,7 +96,7 @@ const pageRoutes = [
   createRoute(page("/", () => import("./pages/home/HomePage"), "HomePage")),
   createRoute({
     ...page("/reviews", () => import("./pages/reviews/ReviewsPage"), "ReviewsPage"),
-    validateSearch: textParams("view", "entity", "field", "site", "user", "from", "to"),
+    validateSearch: textParams("view", "entity", "record", "field", "site", "user", "from", "to"),
   }),
   createRoute(page("/fleet", () => import("./pages/fleet/FleetPage"), "FleetPage")),
   createRoute(page("/dashboards", () => import("./pages/dashboards/DashboardPage"), "DashboardPage")),

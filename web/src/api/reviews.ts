@@ -16,7 +16,7 @@ export type RelatedRecord = Api["RelatedRecord"];
 
 export type AgendaItem = Api["AgendaItem"];
 
-type TextFilter = "kind" | "entity" | "field" | "site" | "user" | "since" | "until";
+type TextFilter = "kind" | "entity" | "record" | "field" | "site" | "user" | "since" | "until";
 
 export type ReviewFilter = Partial<Record<TextFilter, string>> & { money?: boolean };
 
@@ -93,7 +93,8 @@ export const useOrdersAwaitingApproval = () =>
 
 export const useResolveReview = (id: string) =>
   useMutation({
-    mutationFn: (body: Api["ResolveRequest"]) => api.post("/reviews/{id}/resolve", { path: { id }, body }),
+    mutationFn: (body: Omit<Api["ResolveRequest"], "fields"> & { fields?: Record<string, unknown> }) =>
+      api.post("/reviews/{id}/resolve", { path: { id }, body }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "review"] }),
   });
 

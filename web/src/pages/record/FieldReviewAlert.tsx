@@ -5,6 +5,7 @@ import { queryClient } from "../../api/hooks";
 import { type RecordReview, resolveReview, useUserName } from "../../api/records";
 import type { Field } from "../../api/types";
 import { formatDateTime } from "../../ui/format";
+import { AnchorLink } from "../../ui/links";
 import { useValueText } from "../../ui/useValueText";
 import css from "./record.module.css";
 
@@ -50,6 +51,11 @@ export function FieldReviewAlert({ review, field }: { review: RecordReview; fiel
           >
             {i18n.t("Keep current value")}
           </Button>
+        )}
+        {(review.other_count ?? 0) > 1 && (
+          <AnchorLink to="/reviews" search={{ record: review.record }} size="sm" underline="always">
+            {i18n.t("Show more")}
+          </AnchorLink>
         )}
       </Group>
       {resolve.error && (

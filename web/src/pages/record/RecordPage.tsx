@@ -156,7 +156,7 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
           <Alert key={review.id} color="orange" classNames={{ label: css.title }} title={i18n.t("Needs review")}>
             {review.kind === "collision" || review.remedies ? (
               <Suspense fallback={serverText(review.message)}>
-                <ReviewCard item={review} similar={[]} />
+                <ReviewCard item={review} />
               </Suspense>
             ) : (
               serverText(review.message)

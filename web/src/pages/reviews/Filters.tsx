@@ -11,14 +11,15 @@ import { Tab, TabBar } from "../../ui/Panel";
 import { kindLabel, siteLabel } from "./labels";
 
 // Search is the filter as the URL holds it. view is "money" or a kind of item; from and to are inclusive local dates.
-export type Search = Partial<Record<"view" | "entity" | "field" | "site" | "user" | "from" | "to", string>>;
+export type Search = Partial<Record<"view" | "entity" | "record" | "field" | "site" | "user" | "from" | "to", string>>;
 
 const startOfDay = (date = "", days = 0) =>
-  isIsoDate(date) ? parseDate(isoDate(parseDate(date), days)).toISOString() : undefined;
+  isIsoDate(date, false) ? parseDate(isoDate(parseDate(date), days)).toISOString() : undefined;
 
-export const filterOf = ({ view, entity, field, site, user, from, to }: Search): ReviewFilter => ({
+export const filterOf = ({ view, entity, record, field, site, user, from, to }: Search): ReviewFilter => ({
   ...(view === "money" ? { money: true } : { kind: view }),
   entity,
+  record,
   field,
   site,
   user,

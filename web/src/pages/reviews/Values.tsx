@@ -112,7 +112,7 @@ export function HeldOps({ ops }: { ops: Op[] }) {
 function HeldOp({ op }: { op: Op }) {
   const { fields = {} } = op;
   const entity = useEntity(op.entity);
-  const record = useItem(op.entity, op.op === "create" || op.op === "restore" ? "" : op.record).data;
+  const record = useItem(op.entity, op.op === "create" || op.op === "restore" ? "" : (op.record ?? "")).data;
   if (!entity) return null;
   const isId = (f: Field) => f.kind === "text" && fields[f.name] && withoutIds(String(fields[f.name])) === "";
   return (
