@@ -23,7 +23,6 @@ type reviewTest struct {
 var useBranch, useHeadOffice = client.ReviewChoice{Use: "Lisbon"}, client.ReviewChoice{Use: api.HeadOffice}
 
 func runReviewTest(t *testing.T, test func(*reviewTest)) {
-	t.Parallel()
 	runPairTest(t, func(c *pairTest) {
 		manager := addColleague(c.T, c.hq, c.branch, "mia", "manager")
 		test(&reviewTest{c, manager, manager.Reviews()})

@@ -72,7 +72,7 @@ func TestReadQuota(t *testing.T) {
 	}
 	m.do(t, "admin@example.com", "POST", "/api/v1/anomalies/sales@example.com/unblock", "", 204)
 	m.do(t, "admin@example.com", "POST", "/api/v1/anomalies/sales@example.com/unblock", "", 404)
-	getAsSales("/api/v1/reviews", 200, `{"items":[]}`)
+	getAsSales("/api/v1/reviews", 200, `{"items":[],"total":0}`)
 	status, response := m.request("auditor@example.com", "GET", "/api/v1/export?entity=account&format=jsonl", "")
 	if status != 429 || strings.Contains(response, "Customer") {
 		t.Errorf("full export: got %d %.300s, want 429 without records", status, response)
