@@ -26,8 +26,9 @@ const (
 
 // An Excerpt is a range of a log's entries that can be verified without the rest of the log.
 type Excerpt struct {
-	Data       []byte // see docs/internals/protocol.md
-	Start, End int64  // entry numbers; End is exclusive
+	Data       []byte    // see docs/internals/protocol.md
+	Start, End int64     // entry numbers; End is exclusive
+	Root       tlog.Hash // of the log up to End; zero without Data
 }
 
 // An excerpt is a decoded [Excerpt].

@@ -30,6 +30,18 @@ type Reader struct {
 // NewReader returns a Reader of signed excerpts that starts at an entry number. The log needs Config.Sign.
 func (l *Log) NewReader(from int64) *Reader { return &Reader{dir: l.cfg.Dir, position: from, log: l} }
 
+// HeadAt returns the tree head after n entries, or the nearest one if the log lacks that entry. It reads one segment.
+func (l *Log) HeadAt(n int64) (Head, error) {
+	if head := l.Head(); n >= head.Size {
+		return head, nil
+	}
+	c, err := seek(l.cfg.Dir, n)
+	if err != nil {
+		return Head{}, err
+	}
+	return c.tree.head(), nil
+}
+
 func newCopyReader(dir string, size int64) *Reader {
 	statement, c := readStatement(dir)
 	return &Reader{dir: dir, size: size, statement: statement, signed: c.Head}
@@ -136,7 +148,7 @@ func (r *Reader) pack(end int64) (_ Excerpt, err error) {
 	} else if head == r.signed {
 		x.statement = r.statement
 	}
-	return Excerpt{x.encode(packed), x.before.size, c.tree.size}, err
+	return Excerpt{x.encode(packed), x.before.size, c.tree.size, c.tree.head().Root}, err
 }
 
 // sentFile holds the result of [Log.Sent] as a decimal number.

@@ -43,7 +43,17 @@ func (s auditSource) span() (span, error) {
 	return span{start: uint64(sent), end: uint64(s.log.Size())}, nil
 }
 
-func (s auditSource) continues(m mark) (bool, error) { return m.n <= uint64(s.log.Size()), nil }
+func (s auditSource) continues(m mark) (bool, error) {
+	if m.n == 0 {
+		return true, nil
+	}
+	head, err := s.log.HeadAt(int64(m.n))
+	if crm.CodeOf(err) == crm.CodeCorrupt { // the copy may have the damaged entries
+		return false, nil
+	}
+	expired := head.Size > int64(m.n) && int64(m.n) <= s.log.Sent()
+	return expired || crm.ChainHash(head.Root[:]) == m.hash, err
+}
 
 func (s auditSource) after(n uint64) cursor {
 	r := s.log.NewReader(int64(n))
@@ -55,6 +65,6 @@ func (s auditSource) after(n uint64) cursor {
 		if err != nil || excerpt.Start == excerpt.End {
 			return nil, mark{}, err
 		}
-		return excerpt.Data, mark{n: uint64(excerpt.End)}, nil
+		return excerpt.Data, mark{uint64(excerpt.End), crm.ChainHash(excerpt.Root[:])}, nil
 	}
 }
