@@ -37,7 +37,8 @@ func runProcess() int {
 		LookupEnv: os.LookupEnv, Now: func() time.Time { return time.Now().In(zone) },
 		Open:     func(name string) (cli.File, error) { return os.Open(name) },
 		Create:   func(name string) (cli.File, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600) },
-		ReadFile: os.ReadFile, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: os.Exit,
+		ReadFile: os.ReadFile,
+		DirFS:    os.DirFS, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: os.Exit,
 		CheckRestart: checkRestart, Restart: restart, ConfigDir: os.UserConfigDir,
 	}
 	return run(ctx, process, os.Args[1:])

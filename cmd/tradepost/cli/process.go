@@ -24,6 +24,7 @@ type Process struct {
 	Open      func(name string) (File, error) // opens for reading
 	Create    func(name string) (File, error) // creates or truncates for writing
 	ReadFile  func(name string) ([]byte, error)
+	DirFS     func(dir string) fs.FS
 	Remove    func(name string) error
 	MkdirAll  func(name string, mode fs.FileMode) error
 	WriteFile func(name string, content []byte, mode fs.FileMode) error // for files that other users must be able to read

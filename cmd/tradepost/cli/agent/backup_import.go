@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -38,7 +37,7 @@ that are dated after the removal. Use --until to choose another time.`,
 		if err != nil {
 			return err
 		}
-		disk := os.DirFS(args[0])
+		disk := c.DirFS(args[0])
 		folders, err := client.FindCopies(disk)
 		if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 			return cli.UsageError(args[0], "cannot read the directory: %v", pathErr.Err)

@@ -230,7 +230,6 @@ remove-peer".`,
 		if err != nil {
 			return err
 		}
-		c.Note("%s", removalEffects)
 		if err := c.Confirm("permanently remove node " + args[0]); err != nil {
 			return err
 		}
@@ -238,7 +237,11 @@ remove-peer".`,
 			if _, err := ReplicaRecord(ctx, cl, number); err != nil {
 				return client.EditResult{}, err
 			}
-			return cl.Nodes().RemoveReplica(ctx, number, w)
+			result, err := cl.Nodes().RemoveReplica(ctx, number, w)
+			if err == nil {
+				c.Note("%s", removalEffects)
+			}
+			return result, err
 		})
 	}
 	return cmd
