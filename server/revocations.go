@@ -89,7 +89,7 @@ func (x revocationExchange) commit(ctx context.Context, statements []string, fro
 		x.node.log().Warn("ignoring revocations that the masters did not sign", "from", from, "count", invalid)
 	}
 	if len(req.Ops) > 0 {
-		_, err = x.node.API().Commit(ctx, req)
+		_, err = x.node.app.Commit(ctx, app.Caller{Actor: app.ClusterActor, Channel: app.System}, req)
 	}
 	return err
 }

@@ -99,7 +99,7 @@ func (s *staffedSite) accessOf(n *servertest.Node) map[string]bool {
 func TestRestore_KeepsEveryKindOfRevocation(t *testing.T) {
 	inStaffedSite(t, func(s *staffedSite) {
 		ctx, hq := s.Context(), s.hq
-		porto, stolen := hq.AddBranch(s, "porto", "iberia"), hq.AddPusher(s, "porto")
+		porto, stolen := hq.AddBranch(s, "porto", "iberia"), hq.AddPusher(s, "hq")
 		changeSite := func(change api.SiteChange, signInFor ...string) {
 			change.SignInFor = new(append([]string{}, signInFor...))
 			_, err := hq.Client.Sites().Update(ctx, "porto", change, 0)
@@ -254,7 +254,7 @@ func TestRestore_RevocationSeenByOneNode(t *testing.T) {
 			dismiss(s)
 			s.hq.AddBranch(s, "porto", "iberia")
 			s.loseMaster(snapshot)
-			s.hq.AwaitRecords(s, "review", 1)
+			s.hq.AwaitRecords(s, "review", 0)
 		},
 		"a branch behind a relay": func(s *staffedSite) {
 			relay := s.hq.AddRelay(s)

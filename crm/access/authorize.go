@@ -66,7 +66,7 @@ func (s *Scope) authorizeMutation(d *decide.Draft) error {
 			return err
 		}
 	}
-	return cmp.Or(s.authorizeManager(d), s.authorizeSettings(d))
+	return cmp.Or(managerScope{s}.authorizeManager(d), s.authorizeSettings(d))
 }
 
 // PrecheckOps checks the actor's permissions as far as possible before the ops are evaluated. It runs
@@ -104,7 +104,7 @@ func (s *Scope) checkOp(
 	if r, err = s.targetRecord(op); err != nil || s.changesOwnProfile(op, r) {
 		return nil, nil, err
 	}
-	if ok, err := s.isManagerOp(op, r); ok || err != nil { // see authorizeManager
+	if ok, err := (managerScope{s}).isManagerOp(op, r); ok || err != nil { // see authorizeManager
 		return nil, nil, err
 	}
 	if op.Entity == crm.EntityWorkflowRequest && op.Kind == crm.OpCreate && r == nil { // authorized when it is processed

@@ -110,7 +110,7 @@ func checkBreakGlassChange(d *decide.Draft, before, after *crm.Record) error {
 		if grantsFullAccess(d.Schema(), after) {
 			return forbid(d, "role", "only a user with full access can approve a request for full access; ask an administrator")
 		}
-		if err := approver.checkIndependent(d, after); err != nil {
+		if err := (managerScope{approver}).checkIndependent(d, after); err != nil {
 			return err
 		}
 	}

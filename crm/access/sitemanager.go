@@ -46,8 +46,11 @@ var (
 	}
 )
 
+// A managerScope adds what a site manager may do to the scope of their roles.
+type managerScope struct{ *Scope }
+
 // isManagerOp reports whether the actor is a site manager, and op is of a kind that they may make. r is nil for a new record.
-func (s *Scope) isManagerOp(op *crm.Op, r *crm.Record) (bool, error) {
+func (s managerScope) isManagerOp(op *crm.Op, r *crm.Record) (bool, error) {
 	e := s.view.Schema().EntityByID(op.Entity)
 	setsOnly := func(names []string) bool {
 		return !slices.ContainsFunc(op.Cells, func(c crm.Input) bool {
@@ -74,7 +77,7 @@ func (s *Scope) isManagerOp(op *crm.Op, r *crm.Record) (bool, error) {
 }
 
 // authorizeManager checks the users that the ops of a site manager are about.
-func (s *Scope) authorizeManager(d *decide.Draft) error {
+func (s managerScope) authorizeManager(d *decide.Draft) error {
 	if !slices.Contains(s.names, Manager) {
 		return nil
 	}
@@ -106,7 +109,7 @@ func userIDOf(r *crm.Record) crm.RecordID {
 	return id
 }
 
-func (s *Scope) checkManagedUser(d *decide.Draft, id crm.RecordID) error {
+func (s managerScope) checkManagedUser(d *decide.Draft, id crm.RecordID) error {
 	g, err := DelegationOf(s.view, s.site)
 	before, beforeErr := s.view.Record(g.users.ID, id)
 	after, afterErr := d.Record(g.users.ID, id)
@@ -128,7 +131,7 @@ func (s *Scope) checkManagedUser(d *decide.Draft, id crm.RecordID) error {
 
 // checkIndependent refuses the approval of a break-glass request that the approver, as a site manager, may have made
 // in the name of a user whose password they had set.
-func (s *Scope) checkIndependent(d *decide.Draft, request *crm.Record) error {
+func (s managerScope) checkIndependent(d *decide.Draft, request *crm.Record) error {
 	users := d.Schema().Entity("user")
 	user, err := s.userOf(users, request.Value(crm.BreakGlassUser).Str())
 	if user == nil || !slices.Contains(s.names, Manager) || !users.BelongsToSite(user.Value, s.site) {

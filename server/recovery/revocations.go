@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/revocation"
 	"github.com/tradepost-crm/tradepost/master"
@@ -24,10 +25,11 @@ func reapplyRevocations(ctx context.Context, s config.Settings, id datadir.Ident
 		return nil
 	}
 	return runIsolated(ctx, s, id, s.Path(datadir.StagingDir), env, func(m *master.Master) error {
+		a := app.New(app.Config{Node: m, Site: id.Site, Now: env.Now, Rand: env.Rand, Master: true})
 		key, err := m.CA().RevocationKey()
 		for batch := range slices.Chunk(statements, revocation.BatchSize) {
 			if req := revocation.Key(key).Request(batch); err == nil && len(req.Ops) > 0 {
-				_, err = m.Commit(ctx, req)
+				_, err = a.Commit(ctx, app.Caller{Actor: app.ClusterActor, Channel: app.System}, req)
 			}
 		}
 		return err

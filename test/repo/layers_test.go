@@ -100,7 +100,8 @@ func TestLayers_ImportsGoDown(t *testing.T) {
 		if (pkg == "crm" || pkg == "crm/field") && strings.Contains(imported, ".") {
 			t.Errorf("%s imports %s: package crm imports only crm/field and the standard library", file, imported)
 		}
-		if pkg == "crm/decide" && imported != module+"crm" && strings.Contains(imported, ".") {
+		decision := []string{module + "crm", module + "crm/decide", module + "crm/revocation"}
+		if slices.Contains(decision, module+pkg) && !slices.Contains(decision, imported) && strings.Contains(imported, ".") {
 			t.Errorf("%s imports %s: the decision imports only crm and the standard library", file, imported)
 		}
 		dep, inModule := strings.CutPrefix(imported, module)
