@@ -78,6 +78,9 @@ type Config struct {
 
 	KeepDeleted time.Duration // minimum time for which deleted records stay restorable; default crm.DeletedRetention
 
+	// ObserveClock, if set, receives the time in each Hello. It reports whether it has changed the time of Now.
+	ObserveClock func(time.Time) (changed bool)
+
 	Now     func() time.Time       // default time.Now
 	Rand    io.Reader              // default crypto/rand
 	Logger  *slog.Logger           // default: discards logs

@@ -127,6 +127,7 @@ func (m *Master) sessionConfig() syncserver.Config {
 		OnProgress:     m.progress.receiveReport,
 		OnCorruption:   func(err error) { _ = m.raftNode.CheckCorruption(err) },
 		Now:            m.cfg.Now,
+		ObserveClock:   m.cfg.ObserveClock,
 		Jitter:         m.jitter,
 		Logger:         m.log,
 		KeyFingerprint: m.cfg.KeyFingerprint,

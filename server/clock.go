@@ -15,12 +15,14 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/nodeclock"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 const (
 	codeClockWrong crm.Code = "clock_wrong"
 
-	clockFile = "clock.json"
+	// timesyncFile is touched by systemd-timesyncd after each NTP synchronization.
+	timesyncFile = "/run/systemd/timesync/synchronized"
 	// clockSaveInterval is how often the time is saved while records change. The leader's leases change one every 3 hours.
 	clockSaveInterval = 10 * time.Second
 	// idleClockSaveInterval is how often it is saved otherwise, so that idle days do not count as downtime.
@@ -39,13 +41,13 @@ func (k clockKeeper) open() error {
 		return nil
 	}
 	var saved nodeclock.State
-	b, err := os.ReadFile(n.settings.Path(clockFile))
+	b, err := os.ReadFile(n.settings.Path(datadir.ClockFile))
 	if err == nil {
 		err = json.Unmarshal(b, &saved)
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			n.log().Warn("ignoring the saved time", "file", clockFile, "error", err)
+			n.log().Warn("ignoring the saved time", "file", datadir.ClockFile, "error", err)
 		}
 		ca, err := auth.LoadCACert(n.settings.Dir)
 		if err != nil {
@@ -80,6 +82,9 @@ func (k clockKeeper) Run(ctx context.Context) error {
 	var saved nodeclock.State
 	var savedChanges uint64
 	for ok := true; ok; ok = concurrency.Sleep(ctx, clockSaveInterval) {
+		if info, err := os.Stat(timesyncFile); err == nil && n.env.Monotonic != nil {
+			n.clock.Corroborate(info.ModTime())
+		}
 		s, changes := n.clock.State(), k.changeCount()
 		switched := s.Estimated() != saved.Estimated()
 		if switched && s.Estimated() {
@@ -107,7 +112,7 @@ func (k clockKeeper) changeCount() uint64 {
 func (k clockKeeper) save() {
 	b, err := json.Marshal(k.node.clock.State())
 	if err == nil {
-		err = atomicfile.Write(k.node.settings.Path(clockFile), append(b, '\n'), 0o600)
+		err = atomicfile.Write(k.node.settings.Path(datadir.ClockFile), append(b, '\n'), 0o600)
 	}
 	if err != nil {
 		k.node.log().Warn("failed to save the time", "error", err)

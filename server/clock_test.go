@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/cookiejar"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -217,7 +218,7 @@ func TestWrongClock_LongDowntimeIsConfirmed(t *testing.T) {
 		_, sales := c.hq.AddUser(c, "sales", "hq")
 		c.branch.Stop()
 		c.hq.Stop()
-		c.truth.Advance(20 * 24 * time.Hour)
+		c.truth.Advance(100 * 24 * time.Hour)
 		c.boot(c.hq, c.truth.Now())
 		if err := sales.Diagnostics().ConfirmClock(c.Context(), c.truth.Now()); crm.CodeOf(err) != crm.CodeForbidden {
 			c.Errorf("a salesperson confirms the master's clock: %v", err)
@@ -248,5 +249,43 @@ func TestWrongClock_MasterTakesTimeFromOtherMaster(t *testing.T) {
 			return nil
 		})
 		c.wantWarning(second, true)
+	})
+}
+
+func TestWrongClock_HolidayNeedsNoConfirmation(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		const holiday = 20 * 24 * time.Hour
+		c.hq.Stop() // while the branch keeps working
+		c.truth.Advance(holiday)
+		c.save(c.branch)
+		c.hq.Restart(c)
+		c.wantNothingLost()
+		c.wantWarning(c.hq, false)
+
+		c.branch.Stop()
+		c.hq.Stop()
+		c.truth.Advance(holiday)
+		c.hq.Restart(c)
+		c.wantWarning(c.hq, true)
+		c.branch.Restart(c)
+		servertest.PassTime(30 * time.Second)
+		c.wantWarning(c.hq, false)
+		c.wantWarning(c.branch, false)
+		c.save(c.branch)
+		c.wantNothingLost()
+
+		c.branch.Disconnect(c)
+		c.branch.Stop()
+		c.truth.Advance(holiday)
+		c.branch.Restart(c)
+		for _, browser := range []string{"127.0.0.1:5000", "192.0.2.7:5000"} {
+			c.wantWarning(c.branch, true)
+			body := fmt.Sprintf(`{"automatic":true,"time":%q}`, c.truth.Now().Format(time.RFC3339))
+			r := httptest.NewRequestWithContext(c.Context(), "POST", "/api/v1/status/clock/confirm", strings.NewReader(body))
+			r.RemoteAddr = browser
+			r.Header.Set("Authorization", "Bearer "+c.branch.Client.Token)
+			c.branch.HTTP().ServeHTTP(httptest.NewRecorder(), r)
+		}
+		c.wantWarning(c.branch, false)
 	})
 }

@@ -178,7 +178,7 @@ func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) 
 		} else {
 			n.nodeReports.Merge(list, crm.NodeID(id.Node), n.id.Node, false, n.env.Now())
 			for _, r := range list {
-				if n.master != nil && r.Node == crm.NodeID(id.Node) && !r.Health.ClockEstimated {
+				if n.master != nil && r.Node == crm.NodeID(id.Node) && r.Health.SystemClock.IsZero() {
 					n.clock.Observe(time.UnixMilli(r.AtMillis).Sub(n.env.Now()), time.Since(start))
 				}
 			}
@@ -201,6 +201,9 @@ func (f *fleetSync) serve(ctx context.Context, c net.Conn, from crm.NodeID) erro
 		return err
 	}
 	n := f.node
+	for _, r := range list { // both nodes may have been switched off
+		n.clock.Corroborate(r.Health.SystemClock.Add(r.Age()))
+	}
 	n.nodeReports.Merge(list, from, n.id.Node, true, n.env.Now())
 	switch replyKind(reply[0]) {
 	case replyAges:

@@ -63,12 +63,13 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		ServeRenewal:    newCertIssuer(n, ca).Serve,
 		ServeJobs:       n.serveJobs,
 
-		Now:     n.env.Now,
-		Rand:    n.env.Rand,
-		Logger:  n.env.Logger,
-		Metrics: master.NewMetrics(n.registry),
-		Tracer:  n.tracer,
-		Fatal:   n.env.Fatal,
+		Now:          n.env.Now,
+		ObserveClock: n.clock.Corroborate,
+		Rand:         n.env.Rand,
+		Logger:       n.env.Logger,
+		Metrics:      master.NewMetrics(n.registry),
+		Tracer:       n.tracer,
+		Fatal:        n.env.Fatal,
 	})
 	if err == nil {
 		nodeMetrics{n}.registerAutopilot()

@@ -158,7 +158,9 @@ func (n *Node) health(ctx context.Context) (api.NodeHealth, error) {
 	}
 	health := api.NodeHealth{Version: s.Version, NotReady: s.NotReady, LagSeconds: s.LagSeconds, CertificateExpiresAt: n.cert.ExpiresAt().UTC()}
 	health.Clock = n.env.Now().UTC().Truncate(time.Second)
-	health.ClockEstimated = n.clock.State().Estimated()
+	if clock := n.clock.State(); clock.Estimated() {
+		health.SystemClock = clock.System.UTC().Truncate(time.Second)
+	}
 	health.Problems, health.SecondCopy = n.problems.codes(), n.secondCopy != nil
 	health.DrainBlockers = n.commands.drainWaitReason()
 	if r := s.ReplicaStatus; r != nil {

@@ -12,6 +12,10 @@ import (
 // ConfirmClock makes the node use a system clock that appeared to be wrong. It cannot set any other time.
 // An offline branch may have no admin. A master requires one, because its time decides what retention deletes.
 func (s Service) ConfirmClock(ctx context.Context, c *app.Call, in api.ConfirmClockRequest) (none app.None, _ error) {
+	if in.Automatic && s.Clock != nil {
+		s.Clock.Corroborate(in.Time)
+		return none, nil
+	}
 	if c.App.Env().Master {
 		if restricted, err := c.App.IsRestricted(ctx, c.Actor); restricted || err != nil {
 			const message = "this operation requires a role with full access; ask an administrator"

@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
@@ -34,6 +35,7 @@ func newScheduleTest(t *testing.T, sink *smtpsink.Sink, to ...string) (m *server
 	}
 	m.Stop()
 	return m, func(options ...servertest.Option) *servertest.Node {
+		must(t, os.RemoveAll(m.Settings.Path(datadir.ClockFile))) // or the downtime would need confirming
 		later := servertest.WithClock(servertest.NewClock(time.Now().AddDate(0, 0, 35)))
 		return servertest.Start(t, m.Settings, append(options, later)...)
 	}

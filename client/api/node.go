@@ -30,9 +30,9 @@ type NodeHealth struct {
 	CertificateExpiresAt time.Time `json:"certificate_expires_at,omitzero"`
 	Clock                time.Time `json:"clock,omitzero"` // the node's own clock, to the second
 
-	Problems       []crm.Code `json:"problems,omitempty"`        // see Status.Problems
-	SecondCopy     bool       `json:"second_copy,omitempty"`     // the node is a replica that is set up to keep one
-	ClockEstimated bool       `json:"clock_estimated,omitempty"` // its system clock appears to be wrong
+	Problems    []crm.Code `json:"problems,omitempty"`    // see Status.Problems
+	SecondCopy  bool       `json:"second_copy,omitempty"` // the node is a replica that is set up to keep one
+	SystemClock time.Time  `json:"system_clock,omitzero"` // set if it appears to be wrong; Clock is then an estimate
 
 	OfflineUnlock string `json:"offline_unlock,omitempty" enum:"tpm,password,recovery_key,none"` // see [SealedKeys.Method]
 

@@ -388,6 +388,26 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="ClockSkew",alertstate="firing"}) or vector(0)
     - input_series:
+        - series: tradepost_node_problem{job="tradepost",instance="a",code="clock_wrong"}
+          values: 1+0x16
+      interval: 1m
+      name: NodeProblem fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="NodeProblem",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_problem{job="tradepost",instance="a",code="clock_wrong"}
+          values: 1 1 stale
+      interval: 1m
+      name: NodeProblem is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="NodeProblem",alertstate="firing"}) or vector(0)
+    - input_series:
         - series: tradepost_decisions_panicked_total{job="tradepost",instance="a"}
           values: 0 0 1 1
       interval: 1m

@@ -18,7 +18,7 @@ groups:
             and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: ticket}
         annotations:
-          description: A node starts to renew its certificate four months before expiry and retries hourly until a master signs it. Check its log for the error. To renew, a replica must reach a master directly; a relay is not enough. After expiry the node must rejoin the cluster.
+          description: A node starts to renew its certificate four months before expiry and retries until a master signs it. Check its log for the error. After expiry, a replica keeps its edits and asks for approval on the Sync status page.
           impact: None yet. Renewal has been failing for two months.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#certrenewalfailing
           summary: The node certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
@@ -30,7 +30,7 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          description: 'Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically. ca: every node depends on the CA, and it cannot be rotated; see docs/operations/cluster.md.'
+          description: 'Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically.'
           impact: None yet.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#certexpiry
           summary: The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 7 days
@@ -42,7 +42,7 @@ groups:
         for: 1h
         labels: {severity: page}
         annotations:
-          description: 'Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically. ca: every node depends on the CA, and it cannot be rotated; see docs/operations/cluster.md.'
+          description: 'Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically.'
           impact: After expiry, other nodes or browsers refuse to connect to this node.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#certexpiryimminent
           summary: The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 24 hours
@@ -158,6 +158,18 @@ groups:
           impact: Sign-in codes may be rejected, and timestamps in logs and traces are wrong.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#clockskew
           summary: The clock of {{ $labels.instance }} differs from the masters' by {{ $value }} s
+      - alert: NodeProblem
+        expr: |-
+          tradepost_node_problem > 0
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="NodeProblem",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          description: Run `tradepost status` on the node, or open its web app. Both say what is wrong and what to do.
+          impact: The node's users see a warning, and some of their work may be blocked.
+          runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#nodeproblem
+          summary: '{{ $labels.instance }} reports the problem {{ $labels.code }}'
       - alert: DecisionPanicked
         expr: |-
           increase(tradepost_decisions_panicked_total[10m]) > 0
@@ -249,7 +261,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          description: 'Its edits stay in its outbox. Run `tradepost status` on the node for the reason. frozen or fenced: another copy of the node''s disk has been in use; to keep this copy, stop the other and run `tradepost node thaw`. node_removed: rejoin with a new data directory, and keep the old one for its outbox.'
+          description: 'Its edits stay in its outbox. Run `tradepost status` on the node for the reason. frozen or fenced: another copy of the node''s disk has been in use; to keep this copy, stop the other and run `tradepost node thaw`. node_removed: keep the data directory, and follow docs/operations/cluster.md#replace-a-replica.'
           impact: The site neither sends nor receives changes, and its lease is not renewed.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#noderejected
           summary: 'The masters refuse connections from {{ $labels.instance }}: {{ $labels.reason }}'
@@ -286,7 +298,7 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          description: Check that the site is online and the node is running. After 90 days it must download its base again. If the node is permanently lost, remove it with `tradepost node remove` and join a new one for the site.
+          description: Check that the site is online and the node is running. After 90 days it must download its base again. If the node is permanently lost, follow docs/operations/cluster.md#replace-a-replica.
           impact: Reports on the masters lack the site's changes since the last contact.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#replicaunreachable
           summary: No master has had contact with the replica of {{ $labels.peer_site }} for 15 minutes
@@ -439,7 +451,7 @@ groups:
             and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: page}
         annotations:
-          description: 'Check the node''s disk and memory. A corrupt base is repaired automatically. With a corrupt journal the node refuses edits: copy the data directory, let the node push what it can, then restore the journal or rejoin on another disk.'
+          description: 'Check the node''s disk and memory. A corrupt base is repaired automatically. With a corrupt journal the node refuses edits: copy the data directory, let the node push what it can, then follow docs/operations/cluster.md#replace-a-replica.'
           impact: Some records are unreadable until they are repaired. If the journal is corrupt, unsent edits are at risk.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#corruptiondetected
           summary: Data corruption detected on {{ $labels.instance }} ({{ $labels.db }})
@@ -524,7 +536,7 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          description: Run `tradepost backup drill` with the identity that decrypts the backups. See docs/operations/backup.md.
+          description: Run `tradepost backup drill` with the recovery key. See docs/operations/backup.md.
           impact: The backups and their key are not known to work.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#drillold
           summary: No backup at {{ $labels.target }} has passed a restore drill in 35 days

@@ -11,6 +11,8 @@ import (
 const (
 	// MaxStep is the largest change of the system clock, and so the longest downtime, that needs no confirmation.
 	MaxStep = 7 * 24 * time.Hour
+	// maxCorroborated is the longest downtime that a less trusted source can confirm.
+	maxCorroborated = 90 * 24 * time.Hour
 	// floorTolerance is how far the system clock may be behind State.Floor.
 	floorTolerance = time.Hour
 )
@@ -93,6 +95,16 @@ func (c *Clock) Confirm(t time.Time) bool {
 	return c.advance().confirm(t)
 }
 
+// Corroborate is like Confirm for a less trusted source. It accepts only a system clock that is up to 90 days after the
+// estimate, as after a holiday: two computers with flat batteries agree on 1970.
+func (c *Clock) Corroborate(t time.Time) (changed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.advance()
+	downtime := wallSub(s.System, s.Time)
+	return downtime > 0 && downtime <= maxCorroborated && s.confirm(t)
+}
+
 func (s *State) confirm(t time.Time) bool {
 	agrees := wallSub(t, s.System).Abs() <= crm.MaxClockError
 	if agrees && s.Estimated() {
@@ -105,7 +117,7 @@ func (s *State) confirm(t time.Time) bool {
 }
 
 // Observe takes a measurement of how far another node's time is ahead of this node's. That time confirms the system
-// clock or replaces an estimate, but never replaces a plausible system clock. Observe reports whether the time changed.
+// clock or advances an estimate, but never replaces a plausible system clock. Observe reports whether the time changed.
 func (c *Clock) Observe(offset, rtt time.Duration) (changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,7 +126,7 @@ func (c *Clock) Observe(offset, rtt time.Duration) (changed bool) {
 	if s.confirm(t) {
 		return estimated
 	}
-	if changed = estimated && offset.Abs() > rtt+time.Second && wallSub(s.Floor, t) <= floorTolerance; changed {
+	if changed = estimated && offset > rtt+time.Second; changed {
 		s.Time = t
 	}
 	return changed

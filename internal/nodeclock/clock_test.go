@@ -54,7 +54,7 @@ func TestClock_IgnoresImplausibleSystemClock(t *testing.T) {
 		m.want(t, "boot", -time.Hour, true)
 		m.restart(day, skew)
 		m.want(t, "second boot", -time.Hour, true)
-		if m.Confirm(m.now) || m.Observe(-60*day, 0) || !m.Observe(time.Hour, 0) {
+		if m.Confirm(m.now) || m.Corroborate(m.now.Add(skew)) || m.Observe(-60*day, 0) || !m.Observe(time.Hour, 0) {
 			t.Errorf("skew %v: want only the plausible time of another node to be accepted", skew)
 		}
 		m.want(t, "contact", 0, true)

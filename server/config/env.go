@@ -23,7 +23,8 @@ type Env struct {
 	ListenPacket func(addr string) (net.PacketConn, error)                // for gossip; nil means real UDP and TCP
 	ListenHTTP   func(addr string) (net.Listener, error)                  // for the HTTP API; nil means real TCP
 
-	// Monotonic measures elapsed time, to detect a jump of Now. If it is nil, advancing Now lets time pass.
+	// Monotonic measures elapsed time, to detect a jump of Now. If it is nil, advancing Now lets time pass,
+	// and NTP is not consulted.
 	Monotonic func() time.Time
 
 	WaitForGossipTimers bool // wait for gossip's timers on shutdown; a synctest bubble must end with none pending

@@ -97,3 +97,6 @@ func RemoveIfExists(path string) error {
 	}
 	return nil
 }
+
+// ClockFile holds the last time that the node knew.
+const ClockFile = "clock.json"

@@ -31,7 +31,7 @@ func TestLocked(t *testing.T) {
 			served++
 		}
 	}
-	if served == 0 || served > 14 {
-		t.Errorf("%d routes are served while locked, want 1 to 14", served)
+	if served == 0 || served > 15 {
+		t.Errorf("%d routes are served while locked, want 1 to 15", served)
 	}
 }

@@ -45,7 +45,7 @@ func (s *Server) nodeRoutes() []route {
 		newRoute("POST /api/v1/status/lease/extend", "extend_lease", staff, app.AuditAction,
 			handleCall(c.Fleet.ExtendLease), "Extend this replica's offline lease with a code from head office", whileLocked),
 		newRoute("POST /api/v1/status/clock/confirm", "confirm_clock", staff, app.AuditAction,
-			handleCall(c.Fleet.ConfirmClock), "Confirm this node's system clock; a master requires an admin", whileLocked),
+			handle(s.confirmClock), "Confirm this node's system clock; a master requires an admin", whileLocked),
 		newRoute("GET /api/v1/status/profile", "get_profile", admins, app.AuditRead,
 			handleCall(s.captureProfile).withMediaTypes(mediaBytes),
 			"Get a profile of the process, for go tool pprof", noDeadline),

@@ -207,6 +207,9 @@ func checkStopped(op, path string) error {
 
 // commitSwap replaces the master's files with the staged ones.
 func commitSwap(s config.Settings, swap *datadir.Swap, env config.Env) (datadir.Restored, error) {
+	if err := os.RemoveAll(s.Path(datadir.ClockFile)); err != nil { // the new timeline starts at the system's time
+		return datadir.Restored{}, datadir.Errorf("restore", s.Dir, "%v", err)
+	}
 	if err := swap.Apply(s, env); err != nil {
 		return datadir.Restored{}, fmt.Errorf("restore: %w; repeat the command", err)
 	}

@@ -51,6 +51,9 @@ type Config struct {
 	// inconsistent. If it is nil, the panic ends the process.
 	OnPanic func(error)
 
+	// ObserveClock, if set, receives the time in each Hello. It reports whether it has changed the time of Now.
+	ObserveClock func(time.Time) (changed bool)
+
 	Now     func() time.Time
 	Jitter  func(bound time.Duration) time.Duration // a random duration below bound
 	Logger  *slog.Logger                            // default: silent
@@ -179,6 +182,9 @@ func (s *Server) handshake(ctx context.Context, h *syncproto.Hello, id auth.Iden
 	}
 	if f := s.verifyIdentity(ctx, h.Node, id); f != nil {
 		return f
+	}
+	if s.cfg.ObserveClock != nil && s.cfg.ObserveClock(time.UnixMilli(h.Sent)) {
+		received = s.cfg.Now()
 	}
 	f, err := s.cfg.Upstream.Handshake(ctx, h)
 	if err != nil {

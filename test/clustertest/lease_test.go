@@ -58,6 +58,9 @@ func (o *outage) admin(node string) *client.Client {
 func (o *outage) skipTo(elapsed time.Duration) {
 	o.t.Helper()
 	o.do("crash lisbon", "crash m1", "wait "+time.Until(o.since.Add(elapsed)).String(), "restart", "wait 30s")
+	for _, node := range []string{"hq", "lisbon"} {
+		o.must(o.admin(node).Diagnostics().ConfirmClock(o.ctx, time.Now()))
+	}
 	o.cookies = nil
 	o.request("POST", "/api/v1/session", map[string]string{"email": "ana@example.com", "password": anaPassword}, 201, "ana")
 }

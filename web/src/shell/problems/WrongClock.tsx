@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Button, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
+import { useEffect } from "react";
 import { api } from "../../api/client";
 import { useHasPrivilege } from "../../api/currentUser";
 import { queryClient, useStatus } from "../../api/hooks";
@@ -14,9 +15,15 @@ export function WrongClock({ problem }: { problem: NodeProblem }) {
   const isAdmin = useHasPrivilege("administer");
   const isBranch = useStatus().data?.role === "replica";
   const confirm = useMutation({
-    mutationFn: () => api.post("/status/clock/confirm", { body: { time: new Date().toISOString() } }),
+    mutationFn: (automatic: boolean) =>
+      api.post("/status/clock/confirm", { body: { time: new Date().toISOString(), automatic } }),
     onSuccess: () => queryClient.invalidateQueries(),
   });
+  const agreesWithDevice = !upstream && Math.abs(Date.parse(system ?? "") - Date.now()) < 5 * 60_000;
+  const { mutate } = confirm;
+  useEffect(() => {
+    if (agreesWithDevice) mutate(true);
+  }, [agreesWithDevice, mutate]);
   if (upstream) {
     return i18n.t("The server's clock shows {time}, but head office has {other}. Correct the clock that is wrong.", {
       time: format(system),
@@ -32,7 +39,7 @@ export function WrongClock({ problem }: { problem: NodeProblem }) {
         )}
       </Text>
       {isAdmin || isBranch ? (
-        <Button variant="default" size="xs" loading={confirm.isPending} onClick={() => confirm.mutate()}>
+        <Button variant="default" size="xs" loading={confirm.isPending} onClick={() => confirm.mutate(false)}>
           {i18n.t("The server's clock is right")}
         </Button>
       ) : (
