@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,10 +14,13 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/server/secondcopy"
@@ -305,6 +309,52 @@ func TestSecondCopy_RolledBackNodeKeepsTheEarlierCopy(t *testing.T) {
 		if frozen := d.hq.Master().Status().Frozen; len(frozen) > 0 {
 			d.Errorf("the import froze %v", frozen)
 		}
+	})
+}
+
+func TestSecondCopy_ImportsOverlapWithSync(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		for range 40 { // several batches
+			d.branch.Create(d, "account", api.Fields{"name": "Bolt", "description": strings.Repeat("x", 4000)})
+		}
+		d.await(api.CopyCurrent, secondcopy.CodeSameDisk)
+		disk := d.clone(d.disk)
+		var imports errgroup.Group
+		for range 2 {
+			imports.Go(func() error { _, err := d.tryImport(disk, time.Time{}); return err })
+		}
+		d.branch.Reconnect(d)
+		must(d, imports.Wait())
+		d.branch.Sync(d, d.hq)
+		d.hq.WantCount(d, "account", "", 41)
+		d.hq.WantCount(d, "review", "", 0)
+
+		// Once a backup has the edits, the copy drops them, and an idle branch does not rewrite it.
+		info, err := d.hq.Master().Backup(d.Context(), io.Discard, master.BackupContent{})
+		must(d, err)
+		must(d, d.hq.Master().AnnounceBackup(d.Context(), info))
+		d.branch.Disconnect(d)
+		d.branch.Reconnect(d)
+		servertest.PassTime(65 * time.Second)
+		before, _ := d.frames(d.disk)
+		servertest.PassTime(65 * time.Second)
+		if path, frames := d.frames(d.disk); path != before || len(slices.Concat(frames...)) > 4000 {
+			d.Errorf("got %s with %d bytes, want %s without the accounts", path, len(slices.Concat(frames...)), before)
+		}
+	})
+}
+
+func TestSecondCopy_KeepsAuditEntriesThatTheNodeLost(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		d.addContact("A")
+		d.branch.Stop()
+		must(d, os.RemoveAll(d.branch.Settings.Path("audit")))
+		d.branch.Restart(d, withSecondCopy(""))
+		for range 10 { // the new log gets longer than the old one
+			d.addContact("B")
+		}
+		d.branch.Restart(d, withSecondCopy(d.disk))
+		d.await(api.CopyCurrent, secondcopy.CodeOther)
 	})
 }
 

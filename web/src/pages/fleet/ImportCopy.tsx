@@ -113,8 +113,9 @@ function Summary({ result: r }: { result: CopyImport }) {
 function Confirmation({ removedAt, onConfirm }: { removedAt: string; onConfirm: (until: string) => void }) {
   const [until, setUntil] = useState("");
   return (
-    <Alert color="yellow" title={i18n.t("This server was removed on {time}", { time: formatDateTime(removedAt) })}>
+    <Alert color="yellow">
       <Stack gap="sm" align="flex-start">
+        <strong>{i18n.t("This server was removed on {time}", { time: formatDateTime(removedAt) })}</strong>
         {i18n.t(
           "Continue only if you trust this disk. Someone who has stolen the server can write changes with any name and date.",
         )}

@@ -38,7 +38,9 @@ export function RecoveryKey({ node }: { node: FleetNode }) {
     <form onSubmit={submit}>
       <Stack gap="xs" mt="sm" align="flex-start">
         <Text size="sm">
-          {i18n.t("First call the branch back at a known number. Anyone with this key and its server can read its data.")}
+          {i18n.t(
+            "First call the branch back at a known number. Anyone with this key and its server can read its data.",
+          )}
         </Text>
         <TextInput name="lock" label={i18n.t("Lock ID")} error={create.error?.message} required autoFocus />
         <TextInput name="reason" label={i18n.t("Who asked, and why")} maxLength={200} required />
