@@ -42,7 +42,7 @@ func TestAdminCommands(t *testing.T) {
 		name := regexp.MustCompile(`tp-\S+`).FindString(mustRun(t, d, "backup", "run")) // the schedule may add another
 		wantOutput(t, d, "last drill never", "backup", "schedule")
 		wantOutput(t, d, "checksum only", "backup", "verify", name, "--from", target)
-		wantFailure(t, d, key.Recipient().String(), "backup", "drill", name, "--from", target)
+		wantFailure(t, d, "contains the recovery key", "backup", "drill", name, "--from", target)
 		wantOutput(t, d, " iberia 1 ", "backup", "drill", name, "--from", target, "--recovery-key", identity)
 		wantOutput(t, d, "passed "+name, "backup", "list", "--from", target)
 		wantOutput(t, d, "passed with backup "+name, "backup", "schedule")

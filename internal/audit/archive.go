@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
@@ -24,6 +25,8 @@ const (
 	maxCopies = 64
 	// spaceFactor is how much more space must remain free than one node's entries use.
 	spaceFactor = 4
+	// minRetention is how long after their arrival entries are kept, even at a limit.
+	minRetention = 365 * 24 * time.Hour
 )
 
 // ArchiveConfig configures an [Archive].
@@ -37,9 +40,9 @@ type ArchiveConfig struct {
 	Logger *slog.Logger // nil means slog.Default
 }
 
-// An Archive holds a master's copies of other nodes' logs. It only adds entries: if a node contradicts what it has
-// sent, the archive keeps both versions, and at a limit it refuses that node's further entries. It is safe for
-// concurrent use, and keeps no files open.
+// An Archive holds a master's copies of other nodes' logs. If a node contradicts what it has sent, the archive keeps
+// both versions. At a limit, it deletes the node's entries that arrived over a year ago, and then refuses further ones.
+// It is safe for concurrent use, and keeps no files open.
 type Archive struct {
 	cfg   ArchiveConfig
 	bytes atomic.Int64 // sum over the nodes
@@ -183,8 +186,8 @@ func (n *nodeArchive) resumeAt(x *excerpt) (int64, error) {
 	if start <= x.oldest {
 		return start, nil
 	}
-	for _, c := range slices.SortedFunc(slices.Values(n.copies), func(a, b *Copy) int { return cmp.Compare(a.first, b.first) }) {
-		if c.first <= gap {
+	for _, c := range slices.SortedFunc(slices.Values(n.copies), func(a, b *Copy) int { return cmp.Compare(a.origin, b.origin) }) {
+		if c.origin <= gap {
 			gap = max(gap, c.Head.Size)
 		}
 		if c.Head.Size < start {
@@ -222,7 +225,7 @@ func (a *Archive) store(n *nodeArchive, x *excerpt, onFork func(crm.NodeID, int6
 		}
 		first := x.heads[from].Size
 		c := n.endingAt(x.heads[from])
-		if err := a.checkLimits(n, c == nil); err != nil {
+		if err := a.makeRoom(n, c == nil); err != nil {
 			return added, err
 		}
 		if c == nil {
@@ -261,7 +264,7 @@ func (a *Archive) addCopy(n *nodeArchive, x *excerpt, from int) (*Copy, error) {
 	for _, h := range x.leaves[:from] {
 		t.add(h, nil)
 	}
-	c := &Copy{Source: Source{Node: n.node, Index: n.lastIndex + 1}, Head: t.head(), first: t.size}
+	c := &Copy{Source: Source{Node: n.node, Index: n.lastIndex + 1}, Head: t.head(), first: t.size, origin: t.size}
 	c.Dir = filepath.Join(parent, c.name())
 	err := cmp.Or(os.MkdirAll(c.Dir, 0o700), atomicfile.SyncDir(parent), atomicfile.SyncDir(filepath.Dir(parent)), c.addSegment(&t))
 	if err != nil {
@@ -269,6 +272,24 @@ func (a *Archive) addCopy(n *nodeArchive, x *excerpt, from int) (*Copy, error) {
 	}
 	n.copies, n.lastIndex = append(n.copies, c), c.Index
 	return c, nil
+}
+
+// makeRoom deletes expired segments of a node until it is within its limits on size.
+func (a *Archive) makeRoom(n *nodeArchive, needsCopy bool) error {
+	for i := 0; i < len(n.copies) && crm.CodeOf(a.checkLimits(n, false)) == crm.CodeDiskFull; {
+		freed, err := n.copies[i].expireSegment(time.Now().Add(-minRetention))
+		if err != nil {
+			return err
+		}
+		if freed == 0 {
+			i++
+			continue
+		}
+		n.bytes -= freed
+		a.bytes.Add(-freed)
+		a.cfg.Logger.Info("deleted expired audit entries", "of_node", n.node, "before_entry", n.copies[i].first)
+	}
+	return a.checkLimits(n, needsCopy)
 }
 
 func (a *Archive) checkLimits(n *nodeArchive, needsCopy bool) error {

@@ -200,6 +200,28 @@ func TestArchive_FloodStopsOnlyItsSender(t *testing.T) {
 	}
 }
 
+func TestArchive_ExpiresAYearAfterArrival(t *testing.T) {
+	c := newTestCluster(t)
+	l, a := mustOpen(t, c.logConfig(4)), c.newArchive()
+	for i := range 12 {
+		must(t, l.Add(Entry{Time: start, Reason: strings.Repeat(string(rune('a'+i)), maxEntryText)}))
+	}
+	must(t, sendTo(a, 4, l.NewReader(0)))
+	a.cfg.NodeBytes = a.Bytes()
+	c.write(l, 1)
+	for _, days := range []int{364, 366} {
+		arrivedAt := time.Now().AddDate(0, 0, -days)
+		must(t, os.Chtimes(filepath.Join(archiveDir(a.cfg.LogDir), "4-1", segmentName(0)), arrivedAt, arrivedAt))
+		if err := sendTo(a, 4, l.NewReader(12)); (err == nil) != (days > 365) {
+			t.Fatalf("after %d days: got %v", days, err)
+		}
+	}
+	must(t, sendTo(c.reopen(a), 4, l.NewReader(13)))
+	if got := len(c.lines(a.cfg.LogDir)); got != 5 {
+		t.Errorf("got %d entries, want the 5 after the first segment", got)
+	}
+}
+
 func TestReader_SendsALargeExport(t *testing.T) {
 	c := newTestCluster(t)
 	l, a, e := mustOpen(t, c.logConfig(4)), c.newArchive(), Entry{Time: start, Action: "export"}

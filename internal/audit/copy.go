@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"time"
 
 	"golang.org/x/mod/sumdb/note"
 	"golang.org/x/mod/sumdb/tlog"
@@ -22,14 +23,17 @@ const (
 	copySegmentWeight = 64 << 20
 	// statementFile holds the node's signature of the copy's latest tree head, and the node's certificate.
 	statementFile = "head"
+	// originFile holds Copy.origin as a decimal number, once entries have expired.
+	originFile = "origin"
 )
 
 // A Copy is a range of consecutive entries of a node's log in an [Archive]. Its directory has the format of a log.
 type Copy struct {
 	Source
-	Head  Head
-	first int64
-	scan  *cursor // where find stopped in an own log, whose segments are too large to read for each excerpt
+	Head   Head
+	first  int64
+	origin int64   // first, before entries expired; the archive does not ask for those again
+	scan   *cursor // where find stopped in an own log, whose segments are too large to read for each excerpt
 }
 
 // openCopy returns nil if the directory has no segment.
@@ -42,7 +46,7 @@ func openCopy(s Source) (*Copy, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Copy{Source: s, Head: end.tree.head(), first: starts[0]}, nil
+	return &Copy{Source: s, Head: end.tree.head(), first: starts[0], origin: readNumber(s.Dir, originFile, starts[0])}, nil
 }
 
 // NewReader returns a Reader at the end of the copy, for [Reader.Send].
@@ -112,6 +116,28 @@ func (c *Copy) append(entries []Entry, leaves []tlog.Hash) (bytes int64, err err
 		c.Head = at.tree.head()
 	}
 	return bytes + written, err
+}
+
+// expireSegment deletes the oldest segment if it is complete and was last written before a time. It returns the
+// decrease of chargedBytes.
+func (c *Copy) expireSegment(before time.Time) (int64, error) {
+	starts, err := listSegments(c.Dir)
+	if err != nil || len(starts) < 2 || c.Index == 0 {
+		return 0, err
+	}
+	path := filepath.Join(c.Dir, segmentName(starts[0]))
+	info, err := os.Stat(path)
+	if err != nil || !info.ModTime().Before(before) {
+		return 0, err
+	}
+	if err := writeNumber(c.Dir, originFile, c.origin); err != nil {
+		return 0, err
+	}
+	if err := os.Remove(path); err != nil {
+		return 0, err
+	}
+	c.first = starts[1]
+	return max(info.Size(), copySegmentSize), nil
 }
 
 // chargedBytes returns the size of a log. A segment that ended because of its weight counts as full, so that a limit

@@ -3,6 +3,7 @@ package audit
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
@@ -51,4 +52,17 @@ func (f *appendFile) close() error {
 	err := f.f.Close()
 	f.f = nil
 	return err
+}
+
+// readNumber returns the entry number in a file, or fallback if that is unreadable. At worst, entries are sent again.
+func readNumber(dir, name string, fallback int64) int64 {
+	text, _ := os.ReadFile(filepath.Join(dir, name))
+	if n, err := strconv.ParseInt(string(text), 10, 64); err == nil && n >= 0 {
+		return n
+	}
+	return fallback
+}
+
+func writeNumber(dir, name string, n int64) error {
+	return atomicfile.Write(filepath.Join(dir, name), strconv.AppendInt(nil, n, 10), 0o600)
 }

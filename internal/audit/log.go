@@ -130,7 +130,7 @@ func open(cfg Config) (l *Log, truncated int, err error) {
 	l = &Log{cfg: cfg, segmentAdded: true, searcher: &Searcher{Dir: cfg.Dir, Node: cfg.Node}}
 	truncated, err = l.resume()
 	l.activityEnd = l.tree.size
-	l.sent.Store(min(readSent(cfg.Dir), l.tree.size))
+	l.sent.Store(min(readNumber(cfg.Dir, sentFile, 0), l.tree.size))
 	return l, truncated, err
 }
 

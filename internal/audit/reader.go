@@ -3,13 +3,9 @@ package audit
 import (
 	"errors"
 	"io"
-	"os"
-	"path/filepath"
-	"strconv"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 // A Reader divides a log, or a copy of one, into excerpts. It is not safe for concurrent use.
@@ -154,13 +150,6 @@ func (r *Reader) pack(end int64) (_ Excerpt, err error) {
 // sentFile holds the result of [Log.Sent] as a decimal number.
 const sentFile = "sent"
 
-// readSent returns 0 if the file is unreadable, because sending an entry again is harmless.
-func readSent(dir string) int64 {
-	text, _ := os.ReadFile(filepath.Join(dir, sentFile))
-	n, _ := strconv.ParseInt(string(text), 10, 64)
-	return max(n, 0)
-}
-
 // Sent returns the number of entries that a master has acknowledged.
 func (l *Log) Sent() int64 { return l.sent.Load() }
 
@@ -169,7 +158,7 @@ func (l *Log) SetSent(n int64) error {
 	if l.sent.Swap(n) == n {
 		return nil
 	}
-	return atomicfile.Write(filepath.Join(l.cfg.Dir, sentFile), strconv.AppendInt(nil, n, 10), 0o600)
+	return writeNumber(l.cfg.Dir, sentFile, n)
 }
 
 // HasActivity reports whether the log has more than routine entries without records, starting at an entry number. An

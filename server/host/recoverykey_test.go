@@ -23,15 +23,19 @@ func TestRecoveryKey_RestoresAnOrganizationAtAnotherHost(t *testing.T) {
 	c := lost.client("acme")
 	contact := must(c.Records().Create(ctx, "contact", api.Fields{"last_name": "Silva", "national_id": "A-1"}, 0)).Item.ID
 	cookies := ""
-	for _, cookie := range accept(c.BaseURL, created.Link).Cookies() {
-		cookies += cookie.Name + "=" + cookie.Value + "; "
+	keepCookies := func(resp *http.Response) {
+		for _, cookie := range resp.Cookies() {
+			cookies += cookie.Name + "=" + cookie.Value + "; "
+		}
 	}
+	keepCookies(accept(c.BaseURL, created.Link))
 	post := func(path, body string, want int) []byte {
 		t.Helper()
 		resp, text := send("POST", c.BaseURL+"/api/v1/"+path, body, "Cookie", cookies)
 		if resp.StatusCode != want {
 			t.Fatalf("%s: got %s %s, want %d", path, resp.Status, text, want)
 		}
+		keepCookies(resp)
 		return []byte(text)
 	}
 	var enrollment api.TOTPEnrollment
@@ -39,15 +43,12 @@ func TestRecoveryKey_RestoresAnOrganizationAtAnotherHost(t *testing.T) {
 	totp := auth.TOTP(enrollment.Secret)
 	post("credentials", fmt.Sprintf(`{"kind":"totp","code":%q}`, totp.Code(time.Now())), http.StatusCreated)
 	o := must(lost.host.find("acme"))
-	await(t, "a backup of every edit", func() bool {
-		lost.advance(time.Hour, "acme")
-		return o.status().Usage.BackedUp
-	})
+	must(c.Backups().Run(ctx))
 	target := must(backup.Open(must(nodeSettings(o)).Backup, nil))
 	lost.stop()
 
 	h, s := newHost(t), newSettings(t)
-	h.skew.Store(lost.skew.Load())
+	h.skew.Store(int64(time.Minute)) // for a new authenticator code
 	env := config.Env{Now: h.now}
 	u := must(recovery.Unpack(ctx, target, must(must(target.Inventory(ctx)).Find("")), []byte(created.RecoveryKey), t.TempDir(), env))
 	check(t, u.InstallIdentity(s.Dir))

@@ -122,6 +122,8 @@ test("revealing an encrypted field is recorded in the audit log with its reason"
   await row.getByText("revealed National ID of Silva").waitFor();
   await page.getByRole("button", { name: "Verify integrity" }).click();
   await page.getByText(/entries verified/).waitFor();
+  await page.getByText("Showing events from all sites").waitFor();
+  await page.getByText("Logs received").waitFor();
   await page.context().close();
 });
 

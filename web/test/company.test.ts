@@ -98,6 +98,11 @@ test("a company is set up from an empty directory", { tags: ["smoke"] }, async (
   await click(page, "Change currency");
   await page.getByText("Saved", { exact: true }).waitFor();
   expect(await page.getByRole("combobox", { name: "Currency" }).inputValue()).toBe("EUR – Euro");
+  await page.getByText("It was shown once").waitFor();
+  await click(page, "Create a new key");
+  await dialog.getByRole("button", { name: "Create", exact: true }).click();
+  await dialog.waitFor({ state: "detached" });
+  await page.getByText(/^AGE-SECRET-KEY-1/).waitFor();
   await checkPage(page, "settings");
   await other.goto("/signin");
   expect(await other.title()).toBe("Sign in – Harbour Tools Europe");
