@@ -34,8 +34,9 @@ export function RecoveryKey() {
             : i18n.t("Your company has none yet.")}
         </Text>
         {secret ? (
-          <Alert color="yellow" title={i18n.t("Store this key now. It is not shown again.")}>
+          <Alert color="yellow">
             <Stack gap="sm" align="start">
+              <b>{i18n.t("Store this key now. It is not shown again.")}</b>
               <Code style={{ overflowWrap: "anywhere" }}>{secret}</Code>
               <Button onClick={() => saveBlob(new Blob([`${secret}\n`]), "tradepost-recovery-key.txt")}>
                 {i18n.t("Download")}
