@@ -28,12 +28,15 @@ test("after a power cut while offline, a manager or head office unlocks the bran
   const lockId = (await cluster.run("lisbon", "status", "-o", "json")).match(/"lock_id":\s*"(.*?)"/)?.[1] ?? "";
   const admin = await signIn(browser, hq.node, "admin@example.com");
   await admin.goto("/app/fleet");
-  await admin.getByRole("row", { name: /lisbon/i }).getByText("More").click();
+  await admin
+    .getByRole("row", { name: /lisbon/i })
+    .getByText("More")
+    .click();
   await admin.getByRole("button", { name: "Unlock by phone" }).click();
   await admin.getByLabel("Lock ID").fill(lockId);
   await admin.getByLabel("Who asked, and why").fill("Ľubica, after a power cut");
   await admin.keyboard.press("Enter");
-  const key = await admin.getByText(/(\d{6} ){7}/).innerText();
+  const key = (await admin.getByText(/(\d{6} ){7}/).textContent()) ?? "";
   await admin.context().close();
   await hq.stop();
 
