@@ -142,11 +142,11 @@ func (k *keySync) Run(ctx context.Context) error {
 			} else {
 				now := n.env.Now()
 				fetchedFrom, fetchedAt, diskKeyCheckedAt = source, now, now
-				diskcrypt.RotateKey(n.settings.Dir, n.id.Node, n.keys.Ring(), n.env)
+				k.rotateDiskKey(ctx)
 			}
 		} else if now := n.env.Now(); now.Sub(diskKeyCheckedAt) >= keyFetchInterval { // a new root becomes active some time after it arrives
 			diskKeyCheckedAt = now
-			diskcrypt.RotateKey(n.settings.Dir, n.id.Node, n.keys.Ring(), n.env)
+			k.rotateDiskKey(ctx)
 		}
 		if request != nil {
 			close(request)
@@ -168,6 +168,14 @@ func (k *keySync) Run(ctx context.Context) error {
 				}
 			}
 		}
+	}
+}
+
+// rotateDiskKey replaces a replica's disk key if that is due, and seals the keys for the new one.
+func (k *keySync) rotateDiskKey(ctx context.Context) {
+	if n := k.node; n.replica != nil {
+		diskcrypt.RotateKey(n.settings.Dir, n.id.Node, n.keys.Ring(), n.env)
+		n.sealedKeys.refresh(ctx)
 	}
 }
 
