@@ -81,13 +81,13 @@ func (n Nodes) Holdings(ctx context.Context, id crm.NodeID) (api.NodeHoldings, e
 	return fetch[api.NodeHoldings](ctx, n.c, q)
 }
 
-// RecoveryKey returns the key that unlocks a node's encrypted disk. id is the id of the node's record, and
+// UnlockKey returns the key that unlocks a node's encrypted disk. id is the id of the node's record, and
 // lock is the lock id that the node displays.
-func (n Nodes) RecoveryKey(ctx context.Context, id, lock, reason string) (api.RecoveryKey, error) {
+func (n Nodes) UnlockKey(ctx context.Context, id, lock, reason string) (api.UnlockKey, error) {
 	header := http.Header{}
 	header.Set(api.HeaderReason, reason)
-	q := request{method: "POST", path: path("node", id, "recovery"), header: header, body: map[string]string{"lock": lock}}
-	return fetch[api.RecoveryKey](ctx, n.c, q)
+	q := request{method: "POST", path: path("node", id, "unlock-key"), header: header, body: map[string]string{"lock": lock}}
+	return fetch[api.UnlockKey](ctx, n.c, q)
 }
 
 func (n Nodes) post(ctx context.Context, id crm.NodeID, verb string, body api.NodeChange) (api.NodeServices, error) {

@@ -116,7 +116,7 @@ func runUntilRestart(t *testing.T, master *servertest.Node, s config.Settings) {
 }
 
 // TestDiskEncryption enables encryption on a replica with existing data. The replica is unlocked by a
-// master and, while offline, with a recovery key. Finally it is removed as stolen. Whenever it is stopped,
+// master and, while offline, with an unlock key. Finally it is removed as stolen. Whenever it is stopped,
 // its disk must reveal no customer data.
 func TestDiskEncryption(t *testing.T) {
 	d := newDisk(t)
@@ -175,7 +175,7 @@ func TestDiskEncryption(t *testing.T) {
 	}
 	wantLocked("after enabling encryption,")
 
-	_, disclosedID, err := diskcrypt.RecoveryKeyID(s.Dir) // start a recovery, but never enter the key because the node is back online
+	_, disclosedID, err := diskcrypt.UnlockKeyID(s.Dir) // start a recovery, but never enter the key because the node is back online
 	must(t, err)
 	withStaleMaster := s
 	withStaleMaster.Masters = []string{startStaleMaster(t, master)}
@@ -187,7 +187,7 @@ func TestDiskEncryption(t *testing.T) {
 	awaitRotation := func(keyID fscrypt.KeyID) {
 		t.Helper()
 		servertest.Eventually(t, func() error {
-			if _, currentID, err := diskcrypt.RecoveryKeyID(s.Dir); err != nil || currentID == keyID {
+			if _, currentID, err := diskcrypt.UnlockKeyID(s.Dir); err != nil || currentID == keyID {
 				return errors.Join(err, errors.New("the disclosed disk key has not been rotated"))
 			}
 			return nil
@@ -203,16 +203,16 @@ func TestDiskEncryption(t *testing.T) {
 	branch.Stop()
 	wantLocked("after stopping,")
 
-	nodeID, keyID, err := diskcrypt.RecoveryKeyID(s.Dir)
+	nodeID, keyID, err := diskcrypt.UnlockKeyID(s.Dir)
 	must(t, err)
 	nodes, _, err := master.Client.Records().Page(ctx, "node", client.Query{Filter: `role == "replica"`})
 	must(t, err)
-	recoveryKey, err := master.Client.Nodes().RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "Ana called from Lisbon")
+	unlockKey, err := master.Client.Nodes().UnlockKey(ctx, nodes.Items[0].ID, keyID.String(), "Ana called from Lisbon")
 	must(t, err)
-	if recoveryKey.Node != nodeID {
-		t.Errorf("got a recovery key for node %d, want %d", recoveryKey.Node, nodeID)
+	if unlockKey.Node != nodeID {
+		t.Errorf("got an unlock key for node %d, want %d", unlockKey.Node, nodeID)
 	}
-	key, err := fscrypt.ParseKey(recoveryKey.Key)
+	key, err := fscrypt.ParseKey(unlockKey.Key)
 	must(t, err)
 	master.Stop()
 	if err := diskcrypt.Unlock(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeUnavailable {
@@ -241,7 +241,7 @@ func TestDiskEncryption(t *testing.T) {
 	awaitRotation(keyID)
 	branch.Stop()
 	if err := diskcrypt.UnlockWithKey(s.Dir, key); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
-		t.Errorf("the recovery key is still accepted after rotation: %v", err)
+		t.Errorf("the unlock key is still accepted after rotation: %v", err)
 	}
 
 	number, err := strconv.Atoi(nodes.Items[0].Text("number"))
@@ -251,10 +251,10 @@ func TestDiskEncryption(t *testing.T) {
 	if err := diskcrypt.Unlock(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "removed") {
 		t.Errorf("unlock a removed node: got %v, want unavailable", err)
 	}
-	_, keyID, err = diskcrypt.RecoveryKeyID(s.Dir)
+	_, keyID, err = diskcrypt.UnlockKeyID(s.Dir)
 	must(t, err)
-	if _, err := master.Client.Nodes().RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "the thief called"); crm.CodeOf(err) != crm.CodeRemoved {
-		t.Errorf("recovery key for a removed node: got %v, want removed", err)
+	if _, err := master.Client.Nodes().UnlockKey(ctx, nodes.Items[0].ID, keyID.String(), "the thief called"); crm.CodeOf(err) != crm.CodeRemoved {
+		t.Errorf("unlock key for a removed node: got %v, want removed", err)
 	}
 	wantLocked("after removal,")
 }
@@ -300,14 +300,14 @@ func TestDiskEncryption_UnlockOffline(t *testing.T) {
 	run() // by the TPM
 	s.TPM = config.TPMOff
 	run(url.Values{"email": {keyManager}, "password": {"a guess"}}, url.Values{"email": {keyManager}, "password": {sitePassword}})
-	_, lock, err := diskcrypt.RecoveryKeyID(s.Dir)
+	_, lock, err := diskcrypt.UnlockKeyID(s.Dir)
 	must(t, err)
-	run(url.Values{"recovery_key": {fscrypt.Key{1}.String()}}, url.Values{"recovery_key": {branchRecoveryKey(t, hq, lock.String())}})
+	run(url.Values{"unlock_key": {fscrypt.Key{1}.String()}}, url.Values{"unlock_key": {requestUnlockKey(t, hq, lock.String())}})
 	if found := d.find(t, keyManager, "4711081542"); len(found) > 0 {
 		t.Errorf("the disk contains %s", found)
 	}
 	must(t, diskcrypt.Unlock(t.Context(), s, servertest.Env()))
-	if got, want := unlockOutcomes(t, s), "unauthorized "+keyManager+" recovery_key_invalid"; !strings.Contains(got, want) {
+	if got, want := unlockOutcomes(t, s), "unauthorized "+keyManager+" unlock_key_invalid"; !strings.Contains(got, want) {
 		t.Errorf("audited %q, want %q", got, want)
 	}
 }

@@ -114,7 +114,7 @@ func (k *sealedKeys) purge(ctx context.Context) error {
 func (k *sealedKeys) Unlock(ctx context.Context, address string, in api.UnlockRequest) error {
 	if k.Locked() {
 		k.refresh(ctx)
-		defer k.refresh(ctx) // replaces the recovery key
+		defer k.refresh(ctx) // replaces the unlock key
 	}
 	return k.Store.Unlock(ctx, address, in)
 }
@@ -124,7 +124,7 @@ func (k *sealedKeys) problem() *api.NodeProblem {
 	case k.Locked():
 		p := &api.NodeProblem{Code: keystore.CodeLocked, Blocking: true,
 			Message: "the keys are locked since a restart, so encrypted fields and authenticator app codes may not work",
-			Remedy:  "Ask a site manager to sign in with their password, or open " + httpapi.UnlockPath + " to enter a recovery key."}
+			Remedy:  "Ask a site manager to sign in with their password, or open " + httpapi.UnlockPath + " to enter an unlock key."}
 		if k.Status().TPMFailed {
 			p.Message += "; the TPM failed, or was cleared or replaced"
 		}

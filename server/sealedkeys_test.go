@@ -149,12 +149,13 @@ func unlockOutcomes(t *testing.T, s config.Settings) string {
 	return strings.Join(outcomes, " ")
 }
 
-func branchRecoveryKey(t *testing.T, hq *servertest.Node, lock string) string {
+func requestUnlockKey(t *testing.T, hq *servertest.Node, lock string) string {
 	t.Helper()
 	nodes, _, err := hq.Client.Records().Page(t.Context(), "node", client.Query{Filter: `site == "lisbon"`})
 	must(t, err)
-	key, err := hq.Client.Nodes().RecoveryKey(t.Context(), nodes.Items[0].ID, lock, "Ana called")
+	key, err := hq.Client.Nodes().UnlockKey(t.Context(), nodes.Items[0].ID, lock, "Ana called")
 	must(t, err)
+	hq.WantAuditEvent(t, "node.unlock-key", nodes.Items[0].ID)
 	return key.Key
 }
 
@@ -244,19 +245,19 @@ func TestSealedKeys_FollowUsersErasuresAndRemoval(t *testing.T) {
 	})
 }
 
-func TestSealedKeys_RecoveryKeyWorksOnce(t *testing.T) {
+func TestSealedKeys_UnlockKeyWorksOnce(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch, _, contact := newSealedPair(t)
 		restartWithoutSealing(t, branch)
-		key := branchRecoveryKey(t, hq, sealedKeysOf(t, branch).LockID)
+		key := requestUnlockKey(t, hq, sealedKeysOf(t, branch).LockID)
 		branch.Restart(t) // during the phone call
-		page, err := submitUnlockForm(branch.Client.BaseURL, url.Values{"recovery_key": {key}})
+		page, err := submitUnlockForm(branch.Client.BaseURL, url.Values{"unlock_key": {key}})
 		if err != nil || !strings.Contains(page, "is unlocked") {
 			t.Fatalf("got %s, %v", page, err)
 		}
 		must(t, revealNationalID(t, branch, contact))
 		branch.Restart(t)
-		servertest.WantCode(t, branch.Client.Keys().Unlock(t.Context(), api.UnlockRequest{RecoveryKey: key}), fscrypt.CodeInvalidKey)
+		servertest.WantCode(t, branch.Client.Keys().Unlock(t.Context(), api.UnlockRequest{UnlockKey: key}), fscrypt.CodeInvalidKey)
 
 		branch.Stop()
 		must(t, os.WriteFile(branch.Settings.Path(keystore.File), []byte("{damaged"), 0o600))
@@ -309,8 +310,8 @@ func TestSealedKeys_BehindRelay(t *testing.T) {
 		must(t, revealNationalID(t, branch, contact))
 		branch.Disconnect(t)
 		branch.Restart(t)
-		key := branchRecoveryKey(t, hq, sealedKeysOf(t, branch).LockID)
-		must(t, branch.Client.Keys().Unlock(t.Context(), api.UnlockRequest{RecoveryKey: key}))
+		key := requestUnlockKey(t, hq, sealedKeysOf(t, branch).LockID)
+		must(t, branch.Client.Keys().Unlock(t.Context(), api.UnlockRequest{UnlockKey: key}))
 		must(t, revealNationalID(t, branch, contact))
 	})
 }
@@ -330,7 +331,8 @@ func TestOfflineRestart_KeepsJobsAndDataAge(t *testing.T) {
 		whileLocked := servertest.ImportCSV(t, branch.Jobs(), spec, "name,employees\nCedar,1\nBad,many\n")
 		branch.WantCount(t, "account", `name == "Beech"`, 0)
 		must(t, unlockAs(t, branch, keyManager, sitePassword))
-		branch.AwaitRecords(t, "account", 3)
+		servertest.PassTime(5 * time.Second)
+		branch.WantCount(t, "account", `name == "Beech"`, 1)
 
 		branch.Restart(t)
 		must(t, unlockAs(t, branch, keyManager, sitePassword))

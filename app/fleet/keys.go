@@ -95,17 +95,17 @@ func ReplaceRecoveryKey(_ context.Context, c *app.Call, _ app.None) (out api.Clu
 	return out, err
 }
 
-// RecoveryInput is the input of RecoveryKey.
-type RecoveryInput struct {
+// UnlockKeyInput is the input of UnlockKey.
+type UnlockKeyInput struct {
 	app.ByID
 	Reason string `header:"Tradepost-Reason" doc:"Who asked for the key, and why"`
-	Body   api.RecoveryKeyRequest
+	Body   api.UnlockKeyRequest
 }
 
-// RecoveryKey returns the key that unlocks a branch that cannot reach a master. It runs on a
+// UnlockKey returns the key that unlocks a branch that cannot reach a master. It runs on a
 // master and requires a reason for the audit log.
-func RecoveryKey(ctx context.Context, c *app.Call, in RecoveryInput) (out api.RecoveryKey, err error) {
-	const op = "make recovery key"
+func UnlockKey(ctx context.Context, c *app.Call, in UnlockKeyInput) (out api.UnlockKey, err error) {
+	const op = "make unlock key"
 	lock, err := fscrypt.ParseKeyID(in.Body.Lock)
 	if err != nil {
 		return out, err
@@ -121,7 +121,7 @@ func RecoveryKey(ctx context.Context, c *app.Call, in RecoveryInput) (out api.Re
 	if err := c.Read(ctx, func(rd *app.Reader) (err error) { _, node, err = app.LiveRecord(rd.Reader, "node", in.ID); return err }); err != nil {
 		return out, err
 	}
-	out = api.RecoveryKey{Node: crm.NodeID(node.Value(crm.NodeNumber).Int()), Lock: lock.String()}
+	out = api.UnlockKey{Node: crm.NodeID(node.Value(crm.NodeNumber).Int()), Lock: lock.String()}
 	if node.Value(crm.NodeStatus).Str() == "removed" {
 		return out, &crm.Error{
 			Code:    crm.CodeRemoved,

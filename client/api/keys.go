@@ -28,10 +28,10 @@ type SealedKeys struct {
 	TPM       bool   `json:"tpm,omitempty" doc:"The keys are sealed for the machine's TPM"`
 	TPMFailed bool   `json:"tpm_failed,omitempty" doc:"The last use of the TPM failed"`
 	Passwords int    `json:"passwords,omitempty" doc:"Number of users whose password unlocks the keys"`
-	LockID    string `json:"lock_id,omitempty" doc:"Identifies the recovery key, if there is one"`
+	LockID    string `json:"lock_id,omitempty" doc:"Identifies the unlock key, if there is one"`
 }
 
-// Method returns the most convenient way to unlock the keys: tpm, password, recovery_key or none.
+// Method returns the most convenient way to unlock the keys: tpm, password, unlock_key or none.
 func (s SealedKeys) Method() string {
 	switch {
 	case s.TPM && !s.TPMFailed:
@@ -39,16 +39,16 @@ func (s SealedKeys) Method() string {
 	case s.Passwords > 0:
 		return "password"
 	case s.LockID != "":
-		return "recovery_key"
+		return "unlock_key"
 	}
 	return "none"
 }
 
-// An UnlockRequest has either the email address and password of a site manager or an admin, or a recovery key.
+// An UnlockRequest has either the email address and password of a site manager or an admin, or an unlock key.
 type UnlockRequest struct {
-	Email       string `json:"email,omitempty"`
-	Password    string `json:"password,omitempty"`
-	RecoveryKey string `json:"recovery_key,omitempty"`
+	Email     string `json:"email,omitempty"`
+	Password  string `json:"password,omitempty"`
+	UnlockKey string `json:"unlock_key,omitempty"`
 }
 
 // A ClusterRecoveryKey is the key that decrypts the cluster's backups.

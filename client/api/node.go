@@ -34,7 +34,7 @@ type NodeHealth struct {
 	SecondCopy  bool       `json:"second_copy,omitempty"` // the node is a replica that is set up to keep one
 	SystemClock time.Time  `json:"system_clock,omitzero"` // set if it appears to be wrong; Clock is then an estimate
 
-	OfflineUnlock string `json:"offline_unlock,omitempty" enum:"tpm,password,recovery_key,none"` // see [SealedKeys.Method]
+	OfflineUnlock string `json:"offline_unlock,omitempty" enum:"tpm,password,unlock_key,none"` // see [SealedKeys.Method]
 
 	Sync    SyncStatus   `json:"sync,omitzero"`     // replicas only
 	Traffic []TrafficDay `json:"traffic,omitempty"` // replicas only: up to 31 days, oldest first; other replicas do not receive it

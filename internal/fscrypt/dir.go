@@ -199,7 +199,7 @@ func (d *Dir) unwrapKey(k Key) (key directoryKey, err error) {
 	plaintext, err := a.Open(nil, nil, d.metadata.WrappedKey, associatedData)
 	if err != nil || len(plaintext) != len(key) {
 		return key, &crm.Error{Code: CodeInvalidKey, Op: "unlock encrypted directory", Item: d.metadata.KeyID.String(),
-			Message: "wrong recovery key: two groups may be swapped, or it is for another node or key ID. Check it and try again"}
+			Message: "wrong unlock key: two groups may be swapped, or it is for another node or key ID. Check it and try again"}
 	}
 	return directoryKey(plaintext), nil
 }
@@ -245,7 +245,7 @@ func (d *Dir) DirectoryKey() ([]byte, error) {
 // UnlockWithDirectoryKey is like Unlock, with the result of [Dir.DirectoryKey].
 func (d *Dir) UnlockWithDirectoryKey(key []byte) error {
 	if len(key) != len(directoryKey{}) {
-		const message = "the node has not run since its disk was encrypted; connect it to a master, or use a recovery key"
+		const message = "the node has not run since its disk was encrypted; connect it to a master, or use an unlock key"
 		return &crm.Error{Code: CodeLocked, Op: "unlock encrypted directory", Item: d.nodeDir, Message: message}
 	}
 	if err := CheckOwner(d.nodeDir); err != nil {

@@ -13,7 +13,7 @@ import (
 const (
 	CodeLocked      crm.Code = "disk_locked"            // the node's data directory is locked
 	CodeUnsupported crm.Code = "encryption_unsupported" // the file system does not support encryption
-	CodeInvalidKey  crm.Code = "recovery_key_invalid"   // the recovery key is invalid
+	CodeInvalidKey  crm.Code = "unlock_key_invalid"     // the unlock key is invalid
 )
 
 // A KeyID identifies a key by the root that the masters derive it from and its generation. Its text form
@@ -38,17 +38,17 @@ func ParseKeyID(text string) (KeyID, error) {
 }
 
 // A Key unlocks one encrypted directory by unwrapping its directory key. A [KeyID] identifies it, and its
-// text form is the recovery key.
+// text form is the unlock key.
 type Key [16]byte
 
-// String formats the key as a recovery key: 8 groups of 6 digits.
+// String formats the key as an unlock key: 8 groups of 6 digits.
 func (k Key) String() string { return digits.Format(k[:]) }
 
-// ParseKey parses a recovery key, ignoring separators. Errors have code CodeInvalidKey and identify the
+// ParseKey parses an unlock key, ignoring separators. Errors have code CodeInvalidKey and identify the
 // mistyped group.
 func ParseKey(text string) (k Key, err error) {
 	if err := digits.Parse(k[:], text); err != nil {
-		return k, &crm.Error{Code: CodeInvalidKey, Op: "read recovery key", Message: err.Error()}
+		return k, &crm.Error{Code: CodeInvalidKey, Op: "read unlock key", Message: err.Error()}
 	}
 	return k, nil
 }

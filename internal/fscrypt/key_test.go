@@ -10,7 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 )
 
-// TestKey checks that a recovery key round-trips, and that a wrong or transposed digit is detected and
+// TestKey checks that an unlock key round-trips, and that a wrong or transposed digit is detected and
 // attributed to its group.
 func TestKey(t *testing.T) {
 	for range 50 {

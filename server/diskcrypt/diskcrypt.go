@@ -108,7 +108,7 @@ func lockReplicaFiles(op, dir string) (release func(), err error) {
 
 // AwaitUnlock blocks until the data of the node in s.Dir is readable. It returns immediately if disk
 // encryption is disabled. Otherwise it waits until a master provides the key or an operator enters a
-// recovery key with [UnlockWithKey].
+// unlock key with [UnlockWithKey].
 func AwaitUnlock(ctx context.Context, s config.Settings, env config.Env) error {
 	env = env.WithDefaults()
 	var warnedAt time.Time
@@ -166,7 +166,7 @@ func Unlock(ctx context.Context, s config.Settings, env config.Env) error {
 	return encDir.Unlock(key)
 }
 
-// UnlockWithKey unlocks the encrypted directory of the node in dir with a recovery key.
+// UnlockWithKey unlocks the encrypted directory of the node in dir with an unlock key.
 func UnlockWithKey(dir string, key fscrypt.Key) error {
 	encDir, err := findEncryptedDir("unlock disk", dir)
 	if err != nil {
@@ -175,10 +175,10 @@ func UnlockWithKey(dir string, key fscrypt.Key) error {
 	return encDir.Unlock(key)
 }
 
-// RecoveryKeyID returns the node ID and the key ID for which to request a recovery key for dir. It marks
+// UnlockKeyID returns the node ID and the key ID for which to request an unlock key for dir. It marks
 // that key as disclosed, so the node rotates it as soon as it can. The error has code forbidden if the
 // current user cannot unlock the directory; see [fscrypt.CheckOwner].
-func RecoveryKeyID(dir string) (crm.NodeID, fscrypt.KeyID, error) {
+func UnlockKeyID(dir string) (crm.NodeID, fscrypt.KeyID, error) {
 	id, err := datadir.ReadIdentity(dir)
 	if err != nil {
 		return 0, fscrypt.KeyID{}, err
@@ -227,7 +227,7 @@ func findEncryptedDir(op, dir string) (*fscrypt.Dir, error) {
 	return encDir, err
 }
 
-// RotateKey replaces the disk key if it may have been disclosed as a recovery key, or is derived from
+// RotateKey replaces the disk key if it may have been disclosed as an unlock key, or is derived from
 // an old root key. It logs a failure, which the next call retries.
 func RotateKey(dir string, node crm.NodeID, ring *fieldcrypt.Ring, env config.Env) {
 	encDir, err := fscrypt.Find(dir, replaceFile)
@@ -252,6 +252,6 @@ func RotateKey(dir string, node crm.NodeID, ring *fieldcrypt.Ring, env config.En
 		env.Logger.Warn("failed to rotate the disk key", "key_id", previousID, "error", err)
 		return
 	}
-	env.Logger.Info("rotated the disk key; earlier recovery keys are no longer valid",
+	env.Logger.Info("rotated the disk key; earlier unlock keys are no longer valid",
 		"previous_key_id", previousID, "key_id", encDir.KeyID())
 }

@@ -52,7 +52,7 @@ func serveUnlockPage(w http.ResponseWriter, r *http.Request, keys Unlocker, prob
 		r.Body = http.MaxBytesReader(w, r.Body, maxUnlockForm)
 		err := r.ParseForm()
 		if form := r.PostForm; err == nil {
-			data.Form = api.UnlockRequest{Email: form.Get("email"), Password: form.Get("password"), RecoveryKey: form.Get("recovery_key")}
+			data.Form = api.UnlockRequest{Email: form.Get("email"), Password: form.Get("password"), UnlockKey: form.Get("unlock_key")}
 			err = keys.Unlock(r.Context(), clientIP(r), data.Form)
 		}
 		if unlocked = err == nil; !unlocked {

@@ -31,7 +31,7 @@ type file struct {
 	Roots     []fieldcrypt.RootID `json:"roots"` // the usable roots in Contents
 	TPM       *tpm.Sealed         `json:"tpm,omitempty"`
 	Passwords []passwordSlot      `json:"passwords,omitempty"`
-	Recovery  *recoverySlot       `json:"recovery,omitempty"`
+	UnlockKey *unlockKeySlot      `json:"unlock_key,omitempty"`
 	Contents  []byte              `json:"contents"`
 }
 
@@ -42,7 +42,7 @@ type passwordSlot struct {
 	FileKey []byte       `json:"file_key"`
 }
 
-type recoverySlot struct {
+type unlockKeySlot struct {
 	ID        fscrypt.KeyID `json:"id"`
 	PublicKey []byte        `json:"public_key"`
 	FileKey   []byte        `json:"file_key"`
@@ -74,7 +74,7 @@ func loginOf(user crm.RecordID, email string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(user.String()+crm.FoldCase(email))))
 }
 
-func recoveryPrivateKey(key fscrypt.Key) (*ecdh.PrivateKey, error) {
+func privateKeyOf(key fscrypt.Key) (*ecdh.PrivateKey, error) {
 	seed := sha256.Sum256(append([]byte(purpose), key[:]...))
 	return ecdh.X25519().NewPrivateKey(seed[:])
 }

@@ -1,5 +1,5 @@
 // Package keystore keeps a replica's keys on its disk, sealed, so that it can restart while offline. The machine's TPM,
-// the password of a site manager or an admin, or a recovery key from the masters unlocks them. See design note 0075.
+// the password of a site manager or an admin, or an unlock key from the masters unlocks them. See design note 0075.
 package keystore
 
 import (
@@ -85,8 +85,8 @@ func (s *Store) Status() api.SealedKeys {
 	status := api.SealedKeys{Locked: s.Locked(), TPMFailed: s.tpmFailed.Load()}
 	if f := s.file.Load(); f != nil {
 		status.TPM, status.Passwords = f.TPM != nil, len(f.Passwords)
-		if f.Recovery != nil {
-			status.LockID = f.Recovery.ID.String()
+		if f.UnlockKey != nil {
+			status.LockID = f.UnlockKey.ID.String()
 		}
 	}
 	if dir := s.lockedDir(); dir != nil {
@@ -174,8 +174,8 @@ func (s *Store) seal(ring *fieldcrypt.Ring, holders []identity.KeyHolder, dir *f
 			f.Passwords = append(f.Passwords, slot)
 		}
 	}
-	if f.Recovery, err = s.nextRecoverySlot(ring, dir); f.Recovery != nil {
-		f.Recovery.FileKey, err = wrap(f.Recovery.PublicKey, fileKey)
+	if f.UnlockKey, err = s.nextUnlockKeySlot(ring, dir); f.UnlockKey != nil {
+		f.UnlockKey.FileKey, err = wrap(f.UnlockKey.PublicKey, fileKey)
 	}
 	if err != nil {
 		return nil, err
@@ -193,9 +193,9 @@ func (s *Store) seal(ring *fieldcrypt.Ring, holders []identity.KeyHolder, dir *f
 	return f, f.encrypt(fileKey, c)
 }
 
-// nextRecoverySlot returns a slot without its file key, or nil. With an encrypted directory, one recovery key opens
+// nextUnlockKeySlot returns a slot without its file key, or nil. With an encrypted directory, one unlock key opens
 // both. Otherwise each file has a new one. Keys from a relay cannot derive any, so the previous one stays.
-func (s *Store) nextRecoverySlot(ring *fieldcrypt.Ring, dir *fscrypt.Dir) (*recoverySlot, error) {
+func (s *Store) nextUnlockKeySlot(ring *fieldcrypt.Ring, dir *fscrypt.Dir) (*unlockKeySlot, error) {
 	var id fscrypt.KeyID
 	if dir != nil {
 		id = dir.KeyID()
@@ -207,16 +207,16 @@ func (s *Store) nextRecoverySlot(ring *fieldcrypt.Ring, dir *fscrypt.Dir) (*reco
 	}
 	key, ok := ring.DiskKey(0, fieldcrypt.RootID(id.Root), id.Generation)
 	if !ok {
-		if old := s.file.Load(); old != nil && old.Recovery != nil {
-			return new(*old.Recovery), nil
+		if old := s.file.Load(); old != nil && old.UnlockKey != nil {
+			return new(*old.UnlockKey), nil
 		}
 		return nil, nil
 	}
-	privateKey, err := recoveryPrivateKey(key)
+	privateKey, err := privateKeyOf(key)
 	if err != nil {
 		return nil, err
 	}
-	return &recoverySlot{ID: id, PublicKey: privateKey.PublicKey().Bytes()}, nil
+	return &unlockKeySlot{ID: id, PublicKey: privateKey.PublicKey().Bytes()}, nil
 }
 
 func (s *Store) write(f *file) error {

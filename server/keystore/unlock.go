@@ -25,23 +25,23 @@ var (
 	errWrongPassword = &crm.Error{Code: crm.CodeUnauthorized, Op: "unlock",
 		Message: "incorrect email address or password, or this user is not a manager of this site"}
 	errWrongKey = &crm.Error{Code: fscrypt.CodeInvalidKey, Op: "unlock",
-		Message: "wrong recovery key: check the order of its groups, and the lock ID"}
+		Message: "wrong unlock key: check the order of its groups, and the lock ID"}
 	errTooManyAttempts = &crm.Error{Code: identity.CodeTooManyAttempts, Op: "unlock",
 		Message: "too many failed attempts: wait 15 seconds and try again"}
 )
 
 // Unlock unlocks the keys and the encrypted directory for the client at an IP address, and audits the attempt. It does
-// nothing if neither is locked. A refusal has code unauthorized, recovery_key_invalid or too_many_attempts.
+// nothing if neither is locked. A refusal has code unauthorized, unlock_key_invalid or too_many_attempts.
 func (s *Store) Unlock(ctx context.Context, address string, in api.UnlockRequest) (err error) {
 	if !s.Status().Locked {
 		return nil
 	}
 	allowed := func(key string) bool { return s.throttle.Take(key, s.env.Now()) == 0 }
-	if in.RecoveryKey != "" {
+	if in.UnlockKey != "" {
 		if err = errTooManyAttempts; allowed(identity.Subnet(address)) {
-			err = s.unlockWithRecoveryKey(in.RecoveryKey)
+			err = s.unlockWithKey(in.UnlockKey)
 		}
-		s.record("recovery key from "+address, crm.RecordID{}, "", err)
+		s.record("unlock key from "+address, crm.RecordID{}, "", err)
 		return err
 	}
 	email := strings.TrimSpace(in.Email)
@@ -87,12 +87,12 @@ func (s *Store) unlockWithPassword(ctx context.Context, f *file, slot passwordSl
 	return s.install(f, fileKey)
 }
 
-func (s *Store) unlockWithRecoveryKey(text string) error {
+func (s *Store) unlockWithKey(text string) error {
 	key, err := fscrypt.ParseKey(text)
 	if err != nil {
 		return err
 	}
-	privateKey, err := recoveryPrivateKey(key)
+	privateKey, err := privateKeyOf(key)
 	if err != nil {
 		return err
 	}
@@ -100,15 +100,15 @@ func (s *Store) unlockWithRecoveryKey(text string) error {
 	if dir := s.lockedDir(); dir != nil { // it must open even if the file is lost
 		result = dir.Unlock(key)
 	}
-	if f := s.file.Load(); f != nil && f.Recovery != nil {
-		if fileKey, err := unwrap(privateKey, f.Recovery.FileKey); err == nil {
+	if f := s.file.Load(); f != nil && f.UnlockKey != nil {
+		if fileKey, err := unwrap(privateKey, f.UnlockKey.FileKey); err == nil {
 			return s.install(f, fileKey)
 		}
 	}
 	return result
 }
 
-// MarkDisclosed makes the node replace the recovery key of its encrypted directory, if it has one, because a user can
+// MarkDisclosed makes the node replace the unlock key of its encrypted directory, if it has one, because a user can
 // see the lock ID and ask for that key. Call it before the node runs.
 func (s *Store) MarkDisclosed() {
 	dir, err := fscrypt.Find(s.dir, writePrivate)

@@ -46,7 +46,7 @@ test("after a power cut while offline, a manager or head office unlocks the bran
   await visitor.getByRole("link", { name: "Unlock this branch" }).click();
   await visitor.getByText(lockId).waitFor();
   expect(await axeViolations(visitor)).toEqual([]);
-  await visitor.getByLabel("Branch recovery key").fill(key);
+  await visitor.getByLabel("Unlock key").fill(key);
   await visitor.keyboard.press("Enter");
   await visitor.getByText("This branch is unlocked").waitFor();
   await enterTaxId("Ash");

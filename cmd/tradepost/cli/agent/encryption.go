@@ -19,7 +19,7 @@ import (
 
 func encryptionCommand(c *cli.Env) *cobra.Command {
 	group := &cobra.Command{Use: "encryption", Short: "Manage disk encryption on replicas"}
-	return cli.CommandGroup(group, encryptionEnable(c), encryptionUnlock(c), encryptionLock(c), encryptionRecoveryKey(c))
+	return cli.CommandGroup(group, encryptionEnable(c), encryptionUnlock(c), encryptionLock(c), encryptionUnlockKey(c))
 }
 
 // localNodeCommand sets up cmd to take no arguments and call run with the settings of a local node.
@@ -60,19 +60,19 @@ command does not support masters; use full-disk encryption for them.`,
 func encryptionUnlock(c *cli.Env) *cobra.Command {
 	return localNodeCommand(c, &cobra.Command{
 		Use:   "unlock",
-		Short: "Unlock a replica's data, using a recovery key if offline",
+		Short: "Unlock a replica's data, using an unlock key if offline",
 		Long: `Unlock the encrypted data directory of a local replica. Run this command as the user
 that runs the node.
 
 The command first requests the key from the masters. If none responds, ask an admin to
-run "tradepost node encryption recovery-key" and read you the result. Enter the key at
+run "tradepost node encryption unlock-key" and read you the result. Enter the key at
 the prompt, or provide it on standard input. If "tradepost serve" is waiting for the
 key, it continues immediately.
 
-When the replica is back online, its key is rotated and the recovery key stops working.`,
+The unlock key stops working once the replica is back online or is unlocked in the browser.`,
 		Example: `  tradepost node encryption unlock --dir /var/lib/tradepost`,
 	}, func(cmd *cobra.Command, s config.Settings) error {
-		n, lock, err := diskcrypt.RecoveryKeyID(s.Dir)
+		n, lock, err := diskcrypt.UnlockKeyID(s.Dir)
 		if err != nil {
 			return err
 		}
@@ -84,19 +84,19 @@ When the replica is back online, its key is rotated and the recovery key stops w
 			return err
 		}
 		c.Note("%v", err)
-		c.Note("Ask an admin to generate a recovery key on a master:")
-		c.Note("  tradepost node encryption recovery-key %d --lock %s --reason \"REASON\"", n, lock)
-		c.Note("Enter the recovery key (8 groups of 6 digits):")
-		if err := promptForRecoveryKey(c, s.Dir); err != nil {
+		c.Note("Ask an admin to generate an unlock key on a master:")
+		c.Note("  tradepost node encryption unlock-key %d --lock %s --reason \"REASON\"", n, lock)
+		c.Note("Enter the unlock key (8 groups of 6 digits):")
+		if err := promptForUnlockKey(c, s.Dir); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "unlocked", s.Dir)
 	})
 }
 
-// promptForRecoveryKey prompts for recovery keys until one unlocks dir. If standard input is not a
+// promptForUnlockKey prompts for unlock keys until one unlocks dir. If standard input is not a
 // terminal, it tries only one.
-func promptForRecoveryKey(c *cli.Env, dir string) error {
+func promptForUnlockKey(c *cli.Env, dir string) error {
 	lines := bufio.NewScanner(io.LimitReader(c.Stdin, 1<<16))
 	for lines.Scan() {
 		key, err := fscrypt.ParseKey(lines.Text())
@@ -109,7 +109,7 @@ func promptForRecoveryKey(c *cli.Env, dir string) error {
 		c.Note("%v", err)
 		c.Note("Try again:")
 	}
-	const message = "no recovery key was entered, so the directory is still locked"
+	const message = "no unlock key was entered, so the directory is still locked"
 	return &crm.Error{Code: fscrypt.CodeLocked, Op: "unlock data directory", Item: dir, Message: message, Err: lines.Err()}
 }
 
@@ -129,17 +129,17 @@ or if the node was killed.`,
 	})
 }
 
-func encryptionRecoveryKey(c *cli.Env) *cobra.Command {
+func encryptionUnlockKey(c *cli.Env) *cobra.Command {
 	var lock, reason string
 	cmd := &cobra.Command{
-		Use:   "recovery-key NODE",
-		Short: "Generate a recovery key for an offline replica",
-		Long: `Generate a recovery key for the lock ID that a replica displays. Run this command
+		Use:   "unlock-key NODE",
+		Short: "Generate an unlock key for an offline replica",
+		Long: `Generate an unlock key for the lock ID that a replica displays. Run this command
 against a master. The request and its reason are recorded.
 
 Verify the identity of the person who asks for the key: anyone with the key and the
-machine can read its data. A removed node cannot get a recovery key.`,
-		Example:           `  tradepost node encryption recovery-key lisbon --lock 3735928559-1 --reason "WAN outage, requested by Ana"`,
+machine can read its data. A removed node cannot get an unlock key.`,
+		Example:           `  tradepost node encryption unlock-key lisbon --lock 3735928559-1 --reason "WAN outage, requested by Ana"`,
 		Args:              cli.WantArgs("NODE"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 	}
@@ -163,13 +163,13 @@ machine can read its data. A removed node cannot get a recovery key.`,
 		if err != nil && crm.CodeOf(err) != crm.CodeGuard { // CodeGuard means that the node was removed; the master reports that error below
 			return err
 		}
-		key, err := cl.Nodes().RecoveryKey(cmd.Context(), record.ID, lock, reason)
+		key, err := cl.Nodes().UnlockKey(cmd.Context(), record.ID, lock, reason)
 		if err != nil {
 			return err
 		}
 		v := struct {
 			SchemaVersion int `json:"schema_version"`
-			api.RecoveryKey
+			api.UnlockKey
 		}{cli.SchemaVersion, key}
 		return c.Print(v, func(w io.Writer) { fmt.Fprintln(w, strings.ReplaceAll(key.Key, "-", " ")) })
 	}

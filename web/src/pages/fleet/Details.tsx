@@ -18,7 +18,7 @@ export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetN
   const unlockMethods = {
     tpm: i18n.t("Automatically (TPM)"),
     password: i18n.t("With a manager’s password"),
-    recovery_key: i18n.t("Only by calling head office"),
+    unlock_key: i18n.t("Only by calling head office"),
     none: i18n.t("Only by reconnecting"),
   };
   const rows: [string, string | undefined][] = [

@@ -17,7 +17,7 @@ import css from "./fleet.module.css";
 import { formatAge, healthOf, isOffline } from "./health";
 
 const WorldMap = lazy(() => import("./WorldMap").then((m) => ({ default: m.WorldMap })));
-const RecoveryKey = lazy(() => import("./RecoveryKey").then((m) => ({ default: m.RecoveryKey })));
+const UnlockKey = lazy(() => import("./UnlockKey").then((m) => ({ default: m.UnlockKey })));
 const ImportCopy = lazy(() => import("./ImportCopy").then((m) => ({ default: m.ImportCopy })));
 const Enrollment = lazy(() => import("./Enrollment").then((m) => ({ default: m.Enrollment })));
 const Placement = lazy(() => import("./Placement").then((m) => ({ default: m.Placement })));
@@ -164,7 +164,7 @@ function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
           <Table.Td colSpan={8}>
             <NodeDetails node={n} nodes={nodes} />
             <Suspense>
-              <RecoveryKey node={n} />
+              <UnlockKey node={n} />
             </Suspense>
             <TrafficByDay node={n} />
           </Table.Td>

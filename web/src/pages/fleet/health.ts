@@ -105,7 +105,7 @@ export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()
     );
   }
   if (n.sync?.state === "catching_up") return catchingUp();
-  const advice = ["none", "recovery_key"].includes(health.offline_unlock ?? "")
+  const advice = ["none", "unlock_key"].includes(health.offline_unlock ?? "")
     ? i18n.t("This site needs a manager with a password, to unlock its server after an offline restart.")
     : undefined;
   if (health.offline_unlock === "none") return yellow(i18n.t("Cannot be unlocked offline"), advice);

@@ -7,15 +7,15 @@ import { useHasPrivilege } from "../../api/currentUser";
 import type { FleetNode } from "../../api/fleet";
 import { useStatus } from "../../api/hooks";
 
-// RecoveryKey lets an admin at head office get the key that unlocks an offline branch.
-export function RecoveryKey({ node }: { node: FleetNode }) {
+// UnlockKey lets an admin at head office get the key that unlocks an offline branch.
+export function UnlockKey({ node }: { node: FleetNode }) {
   const isAdmin = useHasPrivilege("administer");
   const atMaster = useStatus().data?.role === "master";
   const [open, setOpen] = useState(false);
   const create = useMutation({
     mutationFn: (form: FormData) => {
       const reason = String.fromCharCode(...new TextEncoder().encode(String(form.get("reason")))); // a header holds bytes
-      return api.post("/node/{id}/recovery", {
+      return api.post("/node/{id}/unlock-key", {
         path: { id: node.id },
         header: { "Tradepost-Reason": reason },
         body: { lock: String(form.get("lock")) },
@@ -45,7 +45,7 @@ export function RecoveryKey({ node }: { node: FleetNode }) {
         <TextInput name="lock" label={i18n.t("Lock ID")} error={create.error?.message} required autoFocus />
         <TextInput name="reason" label={i18n.t("Who asked, and why")} maxLength={200} required />
         <Button type="submit" size="xs" loading={create.isPending}>
-          {i18n.t("Show branch recovery key")}
+          {i18n.t("Show unlock key")}
         </Button>
         <Text ff="monospace" role="status">
           {create.data?.key.replaceAll("-", " ")}
