@@ -73,7 +73,7 @@ func TestJoin_ASiteHasOneReplica(t *testing.T) {
 		}
 		_, _, err = r.join(second, auth.RoleReplica, nil)
 		wantCode(t, err, CodeSiteTaken)
-		if !strings.Contains(err.Error(), "node remove") {
+		if !strings.Contains(err.Error(), crm.ReplaceNodeAdvice) {
 			t.Errorf("%q does not say what to do", err)
 		}
 		_, err = m.CreateToken(t.Context(), "admin", "warsaw", auth.RoleReplica, time.Hour)

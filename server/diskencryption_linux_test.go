@@ -311,3 +311,33 @@ func TestDiskEncryption_UnlockOffline(t *testing.T) {
 		t.Errorf("audited %q, want %q", got, want)
 	}
 }
+
+func TestDiskEncryption_LockedBranchEnrollsAgain(t *testing.T) {
+	d := newDisk(t)
+	hq, branch := newPair(t)
+	branch.Stop()
+	s := branch.Settings
+	s.Dir, s.TPM = filepath.Join(d.root, "lisbon"), config.TPMOff
+	must(t, datadir.CopyTree(branch.Settings.Dir, s.Dir))
+	must(t, diskcrypt.Enable(t.Context(), s, branch.Env))
+	branch.Settings = s
+	redateCert(t, hq, branch, -18)
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	opened := make(chan error, 1)
+	go func() {
+		n, err := server.UnlockAndOpen(ctx, s, branch.Env)
+		if err == nil {
+			err = n.Close()
+		}
+		opened <- err
+	}()
+	servertest.Eventually(t, func() error {
+		page, err := submitUnlockForm(branch.Client.BaseURL, nil)
+		_, rest, _ := strings.Cut(page, "approve the code ")
+		code, _, _ := strings.Cut(rest, ".")
+		return errors.Join(err, hq.Client.Certificates().Approve(ctx, branch.Identity().Node, code))
+	})
+	must(t, <-opened)
+}

@@ -324,7 +324,8 @@ func testEnrollmentRefusals(t *testing.T) {
 		servertest.WantCode(t, genuine.Renew(ctx), crm.CodeGuard)
 		servertest.WantCode(t, computerWith(expired.Cert, expired.Key).Renew(ctx), crm.CodeGuard)
 	}
-	hq.AwaitRecords(t, "review", 1)
+	hq.AwaitRecords(t, "review", 0)
+	hq.WantCount(t, "review", `code == "enrollment_requested"`, 1)
 	code := genuine.Problem().Params["code"]
 	_, manager := hq.AddUser(t, "manager", "hq")
 	servertest.WantCode(t, manager.Certificates().Approve(ctx, node, code), crm.CodeForbidden)

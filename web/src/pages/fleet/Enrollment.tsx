@@ -13,7 +13,8 @@ export function Enrollment({ node: { node, site }, code }: { node: FleetNode; co
     onSuccess: () => queryClient.invalidateQueries({ queryKey: ["fleet"] }),
   });
   return (
-    <Alert color="yellow" title={i18n.t("{site} asks to reconnect", { site })}>
+    <Alert color="yellow">
+      <Text fw={700}>{i18n.t("{site} asks to reconnect", { site })}</Text>
       {i18n.t(
         "Its certificate expired while it was offline. Call the branch, and approve only if its sign-in page shows this code. Otherwise, its server may have been stolen.",
       )}
