@@ -235,7 +235,9 @@ function AuditHeader({ query, logs }: { query: AuditQuery; logs: LogCoverage[] }
       <Text maw={720}>
         {currentNode?.role === "master"
           ? i18n.t("Showing events from all sites. A branch sends new events when it is online.")
-          : i18n.t("Showing events at {site}. Head office has the events of all sites.", { site: currentNode?.site ?? "…" })}
+          : i18n.t("Showing events at {site}. Head office has the events of all sites.", {
+              site: currentNode?.site ?? "…",
+            })}
       </Text>
       {logs.length > 0 && (
         <details open={logs.length <= 8}>
@@ -261,7 +263,10 @@ function AuditHeader({ query, logs }: { query: AuditQuery; logs: LogCoverage[] }
           {verification.finding ??
             i18n.t(
               "{n, plural, one {# entry} other {# entries}} verified: nothing was modified or reordered. {heads, plural, =0 {There are no signed checkpoints yet} one {# signed checkpoint is valid} other {# signed checkpoints are valid}}.",
-              { n: verification.entries - verification.first + (verification.archived ?? 0), heads: verification.tree_heads },
+              {
+                n: verification.entries - verification.first + (verification.archived ?? 0),
+                heads: verification.tree_heads,
+              },
             )}
         </Alert>
       )}

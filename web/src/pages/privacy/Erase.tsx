@@ -91,7 +91,9 @@ export function ErasureForm({ found, onExport, onClose }: Props) {
           />
           <Checkbox
             label={i18n.t("I understand that this cannot be undone")}
-            description={i18n.t("Earlier backups keep the data and its encryption keys until they expire. A restore erases it again.")}
+            description={i18n.t(
+              "Earlier backups keep the data and its encryption keys until they expire. A restore erases it again.",
+            )}
             checked={confirmed}
             onChange={(e) => setConfirmed(e.currentTarget.checked)}
           />

@@ -45,7 +45,11 @@ export function ReceiptCard({ id }: { id: string }) {
             })}
           </Text>
         )}
-        <Text size="sm">{i18n.t("Earlier backups keep the data and its encryption keys until they expire. A restore erases it again.")}</Text>
+        <Text size="sm">
+          {i18n.t(
+            "Earlier backups keep the data and its encryption keys until they expire. A restore erases it again.",
+          )}
+        </Text>
         <Button
           size="xs"
           variant="default"

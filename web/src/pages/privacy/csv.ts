@@ -15,7 +15,14 @@ export function toCsv(data: PersonalData): string {
     for (const f of r.previous_values ?? []) addRow(i18n.t("{field} (previous value)", { field: f.label }), f.value);
   }
   for (const access of data.accessed_by) {
-    rows.push([i18n.t("Accessed by"), access.actor, access.action, String(access.count), access.first, access.site ?? data.node]);
+    rows.push([
+      i18n.t("Accessed by"),
+      access.actor,
+      access.action,
+      String(access.count),
+      access.first,
+      access.site ?? data.node,
+    ]);
   }
   for (const log of data.logs ?? []) rows.push([i18n.t("Audit log"), "", "", describeCoverage(log), "", ""]);
   return `\ufeff${rows.map((r) => r.map(quoteCell).join(",")).join("\r\n")}\r\n`;
