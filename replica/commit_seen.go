@@ -168,7 +168,13 @@ func (w *writer) overwroteUnseen(seq crm.Seq, op crm.Op, f crm.FieldID) (bool, e
 		if err != nil {
 			return false, err
 		}
-		if item != nil && item.Stamp.Seq == seq && item.Value(crm.ReviewRecord).Str() == op.Record.String() && item.Value(crm.ReviewField).Str() == name &&
+		if item == nil {
+			continue
+		}
+		if created := item.Cell(crm.FieldCreatedAt).Stamp; created.Rev != crm.Pending || created.Seq != seq {
+			continue // the edit only closed or reopened the item
+		}
+		if item.Value(crm.ReviewRecord).Str() == op.Record.String() && item.Value(crm.ReviewField).Str() == name &&
 			item.Value(crm.ReviewNode).Int() == int64(w.identity.Node) {
 			return true, nil
 		}
