@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -74,7 +75,8 @@ func (c *reviewTest) preview(choice client.ReviewChoice, want string) api.Review
 	p, err := c.reviews.Preview(c.Context(), client.ReviewQuery{}, choice)
 	must(c, err)
 	if got := fmt.Sprint(p.Changed.Total, p.Irreversible.Total, p.Kept.Total, p.Skipped.Total); got != want {
-		c.Fatalf("got %s, want %s: %+v", got, want, p)
+		details, _ := json.Marshal(p)
+		c.Fatalf("got %s, want %s: %.3000s", got, want, details)
 	}
 	return p
 }
@@ -196,6 +198,7 @@ func TestReviewDecision_KeepsLaterEdits(t *testing.T) {
 			must(c, err)
 			c.want([]any{len(decisions), decisions[0].Use, decisions[0].By, decisions[0].Items}, "[2 lisbon mia@example.com 4]")
 			c.want(c.outcome(c.reviews.Undo(c.Context(), decisions[0].ID)), "4")
+			c.branch.WantColumn(c.T, "account", `name == "A"`, "description", "before")
 			c.preview(useHeadOffice, "0 0 4 0") // the undo did not make the values the branch's
 		})
 		c.wantState("A=before B=during C=after D=hq E=hq; 4 open")
@@ -269,21 +272,21 @@ func TestReviews_TenThousandItems(t *testing.T) {
 	hq, branch := servertest.NewPair(t)
 	manager := addColleague(t, hq, branch, "mia", "manager")
 	c := &reviewTest{&pairTest{T: t, hq: hq, branch: branch}, manager, manager.Reviews()}
-	editAll := func(n *servertest.Node, op, name string) {
+	stale, err := hq.Client.Records().Patch(t.Context(), "account", hq.Create(t, "account", api.Fields{"name": "A"}), "", api.Fields{"name": "B"}, 0)
+	must(t, err)
+	editAll := func(n *servertest.Node, kind, etag string) {
 		var ops []api.Fields
 		for i := range 10_000 {
 			id := crm.RecordID{}.Derive(fmt.Sprint(i)).String()
-			ops = append(ops, api.Fields{"op": op, "entity": "account", "record": id, "fields": api.Fields{"name": name + id}})
+			ops = append(ops, api.Fields{"op": kind, "entity": "account", "record": id, "etag": etag, "fields": api.Fields{"name": kind + id}})
 		}
 		for chunk := range slices.Chunk(ops, 250) {
 			must(t, n.Client.Do(t.Context(), "POST", "/api/v1/mutations", api.Fields{"ops": chunk}, nil))
+			branch.Sync(t, hq)
 		}
 	}
-	editAll(branch, "create", "new")
-	c.offline(func() {
-		editAll(hq, "patch", "hq")
-		editAll(branch, "patch", "branch")
-	})
+	editAll(branch, "create", "")
+	editAll(hq, "patch", stale.Item.ETag)
 	within := func(limit time.Duration, name string, step func()) {
 		start := time.Now()
 		step()
@@ -294,7 +297,7 @@ func TestReviews_TenThousandItems(t *testing.T) {
 	var p api.ReviewPreview
 	within(time.Second, "page", func() { c.want(c.page(client.ReviewQuery{Site: "lisbon"}).Total, "10000") })
 	within(time.Second, "summary", func() { c.ok(c.reviews.Summary(t.Context(), client.ReviewQuery{})) })
-	within(20*time.Second, "preview", func() { p = c.preview(useHeadOffice, "10000 0 0 0") })
+	within(20*time.Second, "preview", func() { p = c.preview(useBranch, "10000 0 0 0") })
 	within(3*time.Minute, "decision", func() { c.want(c.outcome(c.reviews.Decide(t.Context(), p)), "10000") })
 	within(time.Second, "decisions", func() { c.ok(c.reviews.Decisions(t.Context())) })
 	within(3*time.Minute, "undo", func() { c.want(c.outcome(c.reviews.Undo(t.Context(), p.Decision)), "10000") })

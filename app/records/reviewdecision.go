@@ -244,7 +244,8 @@ func (b *bulkDecision) chooseValue(q *reviewQueue, d *dispute, p *itemPlan) (err
 	case d.edited && !b.overwrite:
 		p.Reason = skipEdited
 	}
-	p.irreversible = f.ConflictPolicy() == crm.Transition && !f.AllowsTransition(to.Str(), from.Str())
+	_, whyFinal := history.Reversal(d.entity.Row(d.record), f, from, to)
+	p.irreversible = whyFinal != ""
 	return nil
 }
 

@@ -18,7 +18,8 @@ const maxDecisions = 20
 func ListDecisions(rd *app.Reader, _ app.None) (api.Items[api.ReviewDecision], error) {
 	out := []api.ReviewDecision{}
 	disputes := map[string]bool{}
-	err := scanEntries(rd, `decision > ""`, "-decision", func(entry *crm.Record) bool {
+	// Every ID starts with a hex digit, and a range uses the index.
+	err := scanEntries(rd, `decision >= "0"`, "-decision", func(entry *crm.Record) bool {
 		cell := entry.Cell(crm.ReviewDecision)
 		b, err := parseDecision(cell.Value.Str())
 		if err != nil || !canReopen(entry) {
@@ -116,9 +117,6 @@ func planReopening(rd *app.Reader, decision string, d *dispute, p *itemPlan) err
 		if len(skipped) > 0 {
 			p.Reason = cmp.Or(skipped[0].Reason, "the record was edited again after the decision")
 			return nil
-		}
-		if i := slices.IndexFunc(ops, func(op crm.Op) bool { return op.Kind == crm.OpDelete }); i >= 0 {
-			ops[i], ops[len(ops)-1] = ops[len(ops)-1], ops[i] // a deleted record accepts no values
 		}
 		for i := range ops {
 			ops[i].BaseVersion = rd.Version(d.record)

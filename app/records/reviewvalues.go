@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -117,17 +118,19 @@ func latestValueFirst(a, b api.ReviewValue) int { return b.At.Compare(a.At) }
 // setCurrent reads the field's value. It attributes the value to the edit that entered it, not to an undo that
 // brought it back.
 func (q *reviewQueue) setCurrent(d *dispute) error {
-	var cell crm.Cell
-	if c := d.record.Cell(d.field.ID); c != nil {
-		cell = *c
+	unscoped := q.Unscoped() // a role that hides fields also hides the undo log
+	rec, err := unscoped.Record(d.record.Entity, d.record.ID)
+	if err != nil {
+		return err
 	}
-	if d.record.UndoLog() != "" {
-		past, err := q.History(d.record)
+	if rec.UndoLog() != "" {
+		past, err := unscoped.History(rec)
 		if err != nil {
 			return err
 		}
-		cell.Stamp = stampBeforeUndo(d.record, past, cell)
+		rec = history.WithOriginalStamps(rec, past)
 	}
+	cell := cmp.Or(rec.Cell(d.field.ID), new(crm.Cell))
 	raw, err := d.field.Display(cell.Value).MarshalJSON()
 	if err != nil {
 		return err
@@ -146,15 +149,6 @@ func (q *reviewQueue) setCurrent(d *dispute) error {
 	}
 	d.current, d.edited = &current, i < 0 && !newest(d.entries).Value(crm.ReviewKept).IsNull()
 	return nil
-}
-
-// stampBeforeUndo returns the stamp that a cell had before any changes that have been undone.
-func stampBeforeUndo(r *crm.Record, past []*crm.Record, cell crm.Cell) crm.Stamp {
-	steps := slices.DeleteFunc(history.Steps(r, past), func(s history.Step) bool { return s.Field != cell.Field })
-	for len(steps) > 2 && r.UndoLog().Has(steps[1].Stamp.Edit(), cell.Field) && steps[2].To.Equal(cell.Value) {
-		cell.Stamp, steps = steps[2].Stamp, steps[2:]
-	}
-	return cell.Stamp
 }
 
 // value converts a side. Its ID omits the time, which the masters may correct.

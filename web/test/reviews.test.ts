@@ -17,7 +17,7 @@ const kinds: { entity: string; field: string; wins: Side; value: (n: number) => 
   { entity: "account", field: "description", wins: "sydney", value: (n) => `Visit ${n}` },
   { entity: "contact", field: "title", wins: "sydney", value: (n) => `Engineer ${n}` },
   { entity: "contact", field: "email", wins: "sydney", value: (n) => `person${n}@example.com` },
-  { entity: "opportunity", field: "stage", wins: "sydney", value: (n) => (n % 2 ? "Qualification" : "Needs Analysis") },
+  { entity: "opportunity", field: "stage", wins: "sydney", value: (n) => (n % 2 ? "Qualification" : "Proposal") },
   { entity: "opportunity", field: "description", wins: "sydney", value: (n) => `Offer ${n}` },
 ];
 
@@ -60,9 +60,7 @@ async function valuesAt(cluster: Cluster, node: Side) {
 }
 
 // The test has its own cluster, because a bulk decision would close the items of other tests.
-test("a manager resolves 300 mixed conflicts in at most 20 clicks, and undoes that", { timeout: 240_000 }, async ({
-  browser,
-}) => {
+test("a manager resolves 300 mixed conflicts in at most 20 clicks, and undoes that", async ({ browser }) => {
   const [cluster, stop] = await startCluster(1, 1);
   onTestFinished(stop);
   await cluster.run("m1", "review", "resolve", "--dismiss-all"); // those of the sample data

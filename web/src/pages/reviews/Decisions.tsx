@@ -27,7 +27,7 @@ export function Decisions() {
             )
           }
         >
-          <Stack gap="xs" px="sm" pb="xs">
+          <Stack gap="xs">
             {decisions.slice(0, limit).map((decision) => (
               <Group key={decision.id} justify="space-between" gap="xs">
                 <div>

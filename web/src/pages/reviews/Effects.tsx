@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Button, SimpleGrid, Stack, Text } from "@mantine/core";
+import { Button, Grid, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { serverText } from "../../api/errorText";
 import { useEntity } from "../../api/hooks";
@@ -14,7 +14,7 @@ export function Effects({ title, items, total = items.length }: { title: string;
   if (total === 0) return null;
   return (
     <Panel title={title} note={i18n.number(total)}>
-      <Stack gap="xs" px="sm" pb="xs">
+      <Stack gap="sm">
         {items.slice(0, limit).map((effect) => (
           <EffectRow key={effect.item} effect={effect} />
         ))}
@@ -46,19 +46,23 @@ function EffectRow({ effect }: { effect: Effect }) {
       </div>
     );
   return (
-    <SimpleGrid cols={{ base: 1, xs: 3 }} spacing="sm" verticalSpacing={2} style={{ overflowWrap: "anywhere" }}>
-      <div>
+    <Grid style={{ overflowWrap: "anywhere" }} gap={4}>
+      <Grid.Col span={{ base: 12, xs: 4 }}>
         <Text fw={600}>{effect.record ? effect.title : withoutIds(serverText(effect.title ?? ""))}</Text>
         <Text size="sm" c="dimmed">
           {[entity?.label, field?.label].filter(Boolean).join(" · ")}
         </Text>
-      </div>
-      {effect.deleted ? <Text>{i18n.t("Deleted")}</Text> : value(effect.from, i18n.t("Current value"))}
-      {effect.reason ? (
-        <Text size="sm">{withoutIds(serverText(effect.reason))}</Text>
-      ) : (
-        <Stack gap={4}>{effect.ops ? <HeldOps ops={effect.ops} /> : value(effect.to, i18n.t("New value"))}</Stack>
-      )}
-    </SimpleGrid>
+      </Grid.Col>
+      <Grid.Col span={{ base: 6, xs: 4 }}>
+        {effect.deleted ? <Text>{i18n.t("Deleted")}</Text> : value(effect.from, i18n.t("Current value"))}
+      </Grid.Col>
+      <Grid.Col span={{ base: 6, xs: 4 }}>
+        {effect.reason ? (
+          <Text size="sm">{withoutIds(serverText(effect.reason))}</Text>
+        ) : (
+          <Stack gap={4}>{effect.ops ? <HeldOps ops={effect.ops} /> : value(effect.to, i18n.t("New value"))}</Stack>
+        )}
+      </Grid.Col>
+    </Grid>
   );
 }

@@ -56,7 +56,7 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
             {item.work ? (
               item.work.name
             ) : (
-              <Subject item={item} text={[entity?.label, title].filter(Boolean).join(" · ")} />
+              <Subject item={item} text={[entity?.label, title, field?.label].filter(Boolean).join(" · ")} />
             )}
           </Text>
           <Group gap={4}>

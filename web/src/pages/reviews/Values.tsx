@@ -79,7 +79,7 @@ export function Values({ item, field }: { item: ReviewItem; field: Field }) {
 }
 
 const ValueBox = (p: { title: string; field: Field; value: ReviewValue; children: ReactNode }) => (
-  <Paper withBorder p="xs" role="group" aria-label={p.title}>
+  <Paper withBorder p="sm" role="group" aria-label={p.title}>
     <Stack gap={4} h="100%" align="flex-start">
       <Text size="sm">{p.title}</Text>
       <Text fw={600} style={{ overflowWrap: "anywhere", whiteSpace: "pre-line" }}>
