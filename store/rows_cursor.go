@@ -60,6 +60,7 @@ func newRowCursor(s rowSource, r keyRange, desc bool) *rowCursor {
 
 func (c *rowCursor) seekStart() (k, v []byte) {
 	if !c.desc {
+		kv.StopAt(c.cursor, c.hi)
 		return c.cursor.Seek(c.lo)
 	}
 	if c.hi != nil {

@@ -14,6 +14,7 @@ type bufferCursor struct {
 	lowerItem  Item // its key is nil at the end
 	desc       bool
 	key        []byte // the current key
+	end        []byte // see StopAt
 }
 
 func newBufferCursor(writes *itemTree, lower Cursor) *bufferCursor {
@@ -73,6 +74,9 @@ func (c *bufferCursor) settle() (k, v []byte) {
 		if c.key = it.Key; it.Value != nil {
 			return it.Key, it.Value
 		}
+		if c.end != nil && bytes.Compare(it.Key, c.end) >= 0 {
+			return nil, nil
+		}
 		c.skip()
 	}
 	c.key = c.lowerItem.Key
@@ -90,6 +94,15 @@ func (c *bufferCursor) skip() {
 		c.lowerItem.Key, c.lowerItem.Value = c.lower.Prev()
 	default:
 		c.lowerItem.Key, c.lowerItem.Value = c.lower.Next()
+	}
+}
+
+// StopAt tells c that it will only move forward, and that keys from end on are not needed. A seek in an empty range then
+// does not step over all the buffered deletions that follow it. A nil end means no limit.
+func StopAt(c Cursor, end []byte) {
+	if b, ok := c.(*bufferCursor); ok {
+		b.end = end
+		StopAt(b.lower, end)
 	}
 }
 
