@@ -297,9 +297,12 @@ func TestBlobs_AttachedToMovedAccount(t *testing.T) {
 		if notices := find(branch, `kind == "notice"`); len(notices) != 1 {
 			t.Errorf("the author has %d notices, want 1", len(notices))
 		}
-		for _, id := range find(hq, `kind == "rejected" && intent == "file.attach"`) {
-			must(t, hq.Client.Do(ctx, "POST", "/api/v1/reviews/"+id+"/resolve", api.ResolveRequest{Action: "apply"}, nil))
+		page, err := hq.Client.Reviews().Page(ctx, client.ReviewQuery{Kind: "rejected"})
+		if err != nil || len(page.Items) != 1 {
+			t.Fatalf("got %+v, %v, want one item", page.Items, err)
 		}
+		_, err = hq.Client.Reviews().Resolve(ctx, page.Items[0].ID, "apply", 0)
+		must(t, err)
 		if left := find(hq, `kind == "rejected"`); len(left) > 0 {
 			t.Fatalf("%d edits are not applied", len(left))
 		}

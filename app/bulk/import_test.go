@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
@@ -166,7 +167,7 @@ func TestImport_MasterChangedMeanwhile(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := servertest.NewPair(t)
 		servertest.Eventually(t, branch.Keys().CheckCanEncrypt)
-		bob := branch.AddSalesUser(t, master, "bob@example.com")
+		branch.AddSalesUser(t, master, "bob@example.com")
 		master.Stop()
 		branch.AwaitConnected(t, false)
 		revoked := servertest.ImportAs(t, branch.Jobs(), "bob@example.com", accountImport, "external_id,name\nB0,Birch\nB1,Beech\n")
@@ -177,7 +178,8 @@ func TestImport_MasterChangedMeanwhile(t *testing.T) {
 
 		master = servertest.Start(t, master.Settings)
 		servertest.Eventually(t, master.Backend().Ready)
-		_, err := master.Client.Records().Patch(t.Context(), "user", bob, "", api.Fields{"roles": []string{"service"}}, servertest.WaitCommitted)
+		permission := catalog.PermissionID("sales", "account").String()
+		_, err := master.Client.Records().Patch(t.Context(), "permission", permission, "", api.Fields{"create": "none"}, servertest.WaitCommitted)
 		must(t, err)
 		for _, f := range []api.Fields{{"external_id": "HQ9", "name": "Gemini Ltd", "email": "g@gemini.example"}, {"external_id": "SAME", "name": "Sapling"}} {
 			f["territory"] = "iberia"

@@ -59,7 +59,8 @@ func sellRope(t *testing.T, clerk, cashier colleague, account string) {
 func TestDispute_RepeatedSavesAreOneItem(t *testing.T) {
 	t.Parallel()
 	hq, branch := servertest.NewPair(t)
-	hq.Create(t, "territory", api.Fields{"code": "north", "name": "North"})
+	_, err := hq.Client.Territories().Add(t.Context(), "north", "North", 0)
+	must(t, err)
 	ids := map[string]string{}
 	for _, name := range []string{"Edited", "Deleted", "Moved"} {
 		ids[name] = hq.Create(t, "account", api.Fields{"name": name, "territory": "iberia"})
@@ -92,7 +93,9 @@ func TestDispute_RepeatedSavesAreOneItem(t *testing.T) {
 func TestTransfer_EarlierWorkStands(t *testing.T) {
 	t.Parallel()
 	hq, branch := servertest.NewPair(t)
-	hq.Create(t, "site", api.Fields{"name": "oslo"})
+	hq.AddBranch(t, "oslo", "iberia")
+	hq.Create(t, "team", api.Fields{"name": "east"})
+	hq.Create(t, "team", api.Fields{"name": "west"})
 	cashier, other := addColleague(t, hq, branch, "cashier", "billing"), addColleague(t, hq, branch, "other", "sales")
 	type transfer struct {
 		entity         string // clerk, owner or account
@@ -149,7 +152,7 @@ func TestDismissal_WorkIsOneItem(t *testing.T) {
 			must(t, ivo.patch(t, "account", old, api.Fields{"description": "Wrong", "rating": "cold"}))
 			must(t, ivo.patch(t, "account", old, api.Fields{"rating": "hot"}))
 			must(t, manager.patch(t, "account", old, api.Fields{"description": "Corrected"}))
-			ivo.add(t, "favorite", api.Fields{"entity": "account", "record": old})
+			ivo.add(t, "favorite", api.Fields{"entity": "account", "record": old, "user": "ivo@example.com"})
 			hq.Patch(t, "user", ivo.id, api.Fields{"active": false})
 			branch.Reconnect(t)
 			branch.Sync(t, hq)
@@ -187,7 +190,8 @@ func TestDismissal_RefusedEditDoesNotBlockTheRest(t *testing.T) {
 	branch.Disconnect(t)
 	taken := ivo.add(t, "account", api.Fields{"name": "Marram", "external_id": "A1"})
 	ivo.add(t, "contact", api.Fields{"last_name": "Reis", "account": taken})
-	ivo.add(t, "activity", api.Fields{"kind": "email", "subject": "Goodbye", "recipients": "reis@example.com", "delivery": "queued"})
+	ivo.add(t, "activity", api.Fields{"kind": "email", "at": "2026-12-01T09:00:00Z",
+		"subject": "Goodbye", "recipients": "reis@example.com", "delivery": "queued"})
 	rival := hq.Create(t, "account", api.Fields{"name": "Bilge", "external_id": "A1"})
 	hq.Patch(t, "user", ivo.id, api.Fields{"active": false})
 	branch.Reconnect(t)
