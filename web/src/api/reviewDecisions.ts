@@ -4,11 +4,11 @@ import { queryClient } from "./hooks";
 import type { ReviewFilter } from "./reviews";
 import type { Api } from "./types";
 
-export type Preview = Api["ReviewPreview"];
+type Preview = Api["ReviewPreview"];
 
 export type Effect = Api["ReviewEffect"];
 
-export type DecisionResult = Api["ReviewDecisionResult"];
+type DecisionResult = Api["ReviewDecisionResult"];
 
 // useDecisionPreview previews a decision in favor of a site or, without one, the dismissal of the items. It is never
 // refreshed, so that the user confirms what they have read.

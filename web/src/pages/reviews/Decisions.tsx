@@ -21,7 +21,7 @@ export function Decisions() {
           title={i18n.t("Recent decisions")}
           actions={
             decisions.length > limit && (
-              <Button size="compact-sm" variant="subtle" onClick={() => setLimit(Infinity)}>
+              <Button size="compact-sm" variant="transparent" onClick={() => setLimit(Infinity)}>
                 {i18n.t("Show more")}
               </Button>
             )

@@ -19,7 +19,7 @@ export function Effects({ title, items, total = items.length }: { title: string;
           <EffectRow key={effect.item} effect={effect} />
         ))}
         {items.length > limit ? (
-          <Button size="xs" variant="subtle" onClick={() => setLimit(items.length)}>
+          <Button size="xs" variant="transparent" onClick={() => setLimit(items.length)}>
             {i18n.t("Show more")}
           </Button>
         ) : (

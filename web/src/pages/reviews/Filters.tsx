@@ -11,7 +11,7 @@ import { Tab, TabBar } from "../../ui/Panel";
 import { kindLabel, siteLabel } from "./labels";
 
 // Search is the filter as the URL holds it. view is "money" or a kind of item; from and to are inclusive local dates.
-export type Search = Partial<Record<"view" | "entity" | "record" | "field" | "site" | "user" | "from" | "to", string>>;
+type Search = Partial<Record<"view" | "entity" | "record" | "field" | "site" | "user" | "from" | "to", string>>;
 
 const startOfDay = (date = "", days = 0) =>
   isIsoDate(date, false) ? parseDate(isoDate(parseDate(date), days)).toISOString() : undefined;

@@ -61,7 +61,7 @@ function BulkActions(p: { filter: ReviewFilter; onChoose: (site: string) => void
           {i18n.t("{n, plural, one {# matching item} other {# matching items}}", { n: summary.total })}
         </Text>
         {Object.values(p.filter).some(Boolean) && (
-          <Button size="xs" variant="subtle" onClick={p.onClear}>
+          <Button size="xs" variant="transparent" onClick={p.onClear}>
             {i18n.t("Clear filters")}
           </Button>
         )}
@@ -69,7 +69,7 @@ function BulkActions(p: { filter: ReviewFilter; onChoose: (site: string) => void
       {summary.total > 0 && (
         <Group gap="xs">
           {[...sides, ""].map((site) => (
-            <Button key={site} size="xs" variant={site ? "light" : "default"} onClick={() => p.onChoose(site)}>
+            <Button key={site} size="xs" variant={site ? "outline" : "default"} onClick={() => p.onChoose(site)}>
               {decisionLabel(site)}…
             </Button>
           ))}

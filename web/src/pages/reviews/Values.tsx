@@ -66,7 +66,7 @@ export function Values({ item, field }: { item: ReviewItem; field: Field }) {
       {hidden > 0 && (
         <Button
           size="xs"
-          variant="subtle"
+          variant="transparent"
           loading={all.isFetching}
           onClick={() => (expanded ? all.fetchNextPage() : setExpanded(true))}
         >
@@ -101,7 +101,7 @@ export function HeldOps({ ops }: { ops: Op[] }) {
         <HeldOp key={key} op={op} />
       ))}
       {keyed.length > limit && (
-        <Button size="xs" variant="subtle" onClick={() => setLimit(limit + 50)}>
+        <Button size="xs" variant="transparent" onClick={() => setLimit(limit + 50)}>
           {i18n.t("Show more changes ({n, number})", { n: keyed.length - limit })}
         </Button>
       )}
