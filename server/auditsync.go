@@ -49,8 +49,8 @@ const (
 // An auditSync sends audit entries from a replica to its upstream node, and from a master to the other masters.
 type auditSync struct {
 	node       *Node
-	forwarding sync.Mutex  // held while a relay forwards an excerpt, because its upstream node allows few streams
-	stuck      atomic.Bool // see problem
+	forwarding chan struct{} // full while a relay forwards an excerpt, because its upstream node allows few streams
+	stuck      atomic.Bool   // see problem
 	refusals   auth.Throttle
 }
 
@@ -244,8 +244,12 @@ func (a *auditSync) receive(ctx context.Context, node crm.NodeID, data []byte, f
 		}
 		return auditRefused, errAuditRefused
 	}
-	a.forwarding.Lock()
-	defer a.forwarding.Unlock()
+	select {
+	case a.forwarding <- struct{}{}:
+		defer func() { <-a.forwarding }()
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
 	upstream := n.upstreamAddr()
 	if upstream == "" || a.mustYield() {
 		return 0, errAuditYields
@@ -261,6 +265,7 @@ func (a *auditSync) receive(ctx context.Context, node crm.NodeID, data []byte, f
 func (a *auditSync) open(n *Node) (err error) {
 	a.node, a.refusals.Burst, a.refusals.Every = n, 1, 24*time.Hour
 	if n.id.Role != auth.RoleMaster {
+		a.forwarding = make(chan struct{}, 1)
 		n.problems.add(a.problem)
 		return nil
 	}
