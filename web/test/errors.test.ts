@@ -42,7 +42,7 @@ test("every language has every clause, with the same placeholders", () => {
 });
 
 test("the server still uses every translated clause", { timeout: 60_000 }, () => {
-  const strings = goSource("app", "crm", "internal/mail", "store")
+  const strings = goSource("app", "crm", "internal/fieldcrypt", "internal/mail", "server/secondcopy", "store")
     .match(/["`].*["`]/g)
     ?.join("\n")
     .replaceAll("%%", "%");

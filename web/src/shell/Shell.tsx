@@ -22,7 +22,7 @@ import { OutageBanner } from "./OutageBanner";
 import { PageTracker } from "./PageTracker";
 import { blockOversizedPastes } from "./paste";
 import { useRemainingSteps } from "./preferences";
-import { SiteBadge } from "./SiteBadge";
+import { SiteBadge, SyncDetails } from "./SiteBadge";
 import { type Screen, screenOf } from "./screens";
 import classes from "./shell.module.css";
 import { useShortcuts } from "./shortcuts";
@@ -49,6 +49,7 @@ function preloadDialogs() {
       QuickCreate,
       PreferenceInputs,
       ReauthDialog,
+      SyncDetails,
     ])
       dialog.preload?.();
   }, 2_000);

@@ -1,17 +1,7 @@
 import { i18n } from "@lingui/core";
 import type { Status } from "../api/types";
 import { formatSize } from "../ui/size";
-
-export type Sync = NonNullable<Status["sync"]>;
-
-// syncLabel names a sync state.
-export const syncLabel = (state: Sync["state"]): string =>
-  ({
-    up_to_date: i18n.t("Up to date"),
-    catching_up: i18n.t("Catching up"),
-    stalled: i18n.t("Sync stalled"),
-    offline: i18n.t("Offline"),
-  })[state];
+import type { Sync } from "./syncStatus";
 
 // formatTimeLeft formats an estimate. It rounds, because the estimate is not precise.
 function formatTimeLeft(seconds: number): string {

@@ -1,7 +1,17 @@
 import { i18n } from "@lingui/core";
 import type { Status } from "../api/types";
 import { formatRelativeTime } from "../ui/relativeTime";
-import { type Sync, syncLabel } from "./syncProgress";
+
+export type Sync = NonNullable<Status["sync"]>;
+
+// syncLabel names a sync state.
+export const syncLabel = (state: Sync["state"]): string =>
+  ({
+    up_to_date: i18n.t("Up to date"),
+    catching_up: i18n.t("Catching up"),
+    stalled: i18n.t("Sync stalled"),
+    offline: i18n.t("Offline"),
+  })[state];
 
 interface SyncStatus {
   state: Sync["state"];

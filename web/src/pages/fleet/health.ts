@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import type { FleetNode } from "../../api/fleet";
-import { syncLabel } from "../../shell/syncProgress";
+import { syncLabel } from "../../shell/syncStatus";
 import { formatDate, formatDateTime } from "../../ui/format";
 
 interface Health {
