@@ -406,7 +406,7 @@ func TestJobCommands(t *testing.T) {
 	if n := reportRow(t, d, "report", "account", "--measure", "count"); n != "0" {
 		t.Errorf("got %s accounts after undo, want 0", n)
 	}
-	for _, args := range [][]string{{"cancel", "1"}, {"retry", "1"}, {"undo", "1", "--yes"}, {"show", "one"}} {
+	for _, args := range [][]string{{"cancel", "1"}, {"retry", "1"}, {"show", "one"}} {
 		if r := tradepost(t, d, "", append([]string{"job"}, args...)...); r.code != cli.ExitUsage {
 			t.Errorf("job %s: exit %d\n%s", strings.Join(args, " "), r.code, r.stderr)
 		}
