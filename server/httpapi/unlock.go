@@ -102,6 +102,8 @@ func ServeUntilUnlocked(ctx context.Context, listener net.Listener, keys Unlocke
 	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	_ = server.Shutdown(grace) // Close ends the connections that remain
-	<-done
+	if err := <-done; !errors.Is(err, http.ErrServerClosed) {
+		return errors.Join(err, server.Close())
+	}
 	return server.Close()
 }
