@@ -97,7 +97,13 @@ func (c *signInChange) apply(d *decider) error {
 		level, reason = reset, "a branch had set a credential, and the user has new roles or a new site"
 	}
 	if level != notRevoked {
-		g = nextGeneration(d, g, level)
+		wasSetAtBranch := g.SetAtBranch
+		if g = nextGeneration(d, g, level); wasSetAtBranch && !g.SetAtBranch {
+			// A site manager's reset proves nothing, because the branch may have set the manager's own password.
+			if g.SetAtBranch, err = d.env.Business.IsRestricted(&Draft{d}); err != nil {
+				return err
+			}
+		}
 		if err := c.voidCredentials(d, level, reason); err != nil {
 			return err
 		}
