@@ -203,3 +203,29 @@ func TestDismissal_RefusedEditDoesNotBlockTheRest(t *testing.T) {
 	must(t, decideDispute(t, hq.Client, openDisputes(t, hq.Client, 1)[0], "apply"))
 	hq.WantCount(t, "contact", "", 1)
 }
+
+// A reviewer applies an item without reading each edit, so it must not hide one that reaches further than the rest.
+func TestDispute_MovedAccountHidesNoWiderEdit(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	_, err := hq.Client.Territories().Add(t.Context(), "north", "North", 0)
+	must(t, err)
+	ids := map[string]string{}
+	for _, name := range []string{"Moved", "Held", "Foreign"} {
+		ids[name] = hq.Create(t, "account", api.Fields{"name": name, "territory": "iberia"})
+	}
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	for i, other := range []string{"Held", "Foreign", "Held"} {
+		var ops []api.Fields
+		for _, name := range []string{"Moved", other} {
+			ops = append(ops, api.Fields{"op": "patch", "entity": "account", "record": ids[name], "fields": api.Fields{"description": fmt.Sprint(i)}})
+		}
+		must(t, branch.Client.Do(t.Context(), "POST", "/api/v1/mutations", api.Fields{"intent": "edit", "ops": ops}, nil))
+	}
+	hq.Patch(t, "account", ids["Moved"], api.Fields{"territory": "north"})
+	hq.Patch(t, "account", ids["Foreign"], api.Fields{"territory": "north"})
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	openDisputes(t, hq.Client, 2)
+}

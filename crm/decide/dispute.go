@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -33,10 +34,13 @@ func groupRejection(d *decider, entry *crm.Record, rej *rejection) error {
 		return err
 	}
 	if cause != nil && crm.DisputeKindOf(cause) == crm.DisputeMoved && cause.Root == entry.Root {
-		d.setField(entry, crm.ReviewDispute, cause.Value(crm.ReviewDispute))
-		return nil
+		contained, err := namesOnlyHeldRecords(d, cmp.Or(cause.Root, cause.Value(crm.ReviewAccount).Link()))
+		if contained {
+			d.setField(entry, crm.ReviewDispute, cause.Value(crm.ReviewDispute))
+		}
+		return err
 	}
-	if held, err := namesOnlyHeldRecords(d); !held || err != nil {
+	if held, err := namesOnlyHeldRecords(d, crm.RecordID{}); !held || err != nil {
 		return err
 	}
 	dismissed, err := isAuthorDismissed(d)
@@ -59,17 +63,31 @@ func changesOnlyBusinessData(d *decider) bool {
 	})
 }
 
-// namesOnlyHeldRecords reports whether the author's site holds every stored record that the ops change or link to.
-func namesOnlyHeldRecords(d *decider) (bool, error) {
+// namesOnlyHeldRecords reports whether the author's site holds every stored record that the ops change or refer to.
+// The records of movedRoot, which may be zero, count as held unless an op moves or merges them.
+func namesOnlyHeldRecords(d *decider, movedRoot crm.RecordID) (bool, error) {
 	for i := range d.m.Ops {
 		op := &d.m.Ops[i]
 		refs := []crm.RecordRef{op.Ref(), {Entity: op.Entity, ID: op.MergeSurvivorID()}}
 		for l := range LinksOf(d.Schema(), op) {
 			refs = append(refs, l.Ref())
 		}
+		e := d.Schema().EntityByID(op.Entity)
+		if e == nil {
+			return false, nil
+		}
+		row := e.Row(op.Draft())
+		if target, id, err := d.Schema().ParseSubject(row.Text(field.Entity) + ":" + row.Text(field.Record)); err == nil {
+			refs = append(refs, target.Ref(id))
+		}
+		moves := row.Has(field.Territory) || row.Has(e.Parent) || !op.MergeSurvivorID().IsZero()
 		for _, ref := range refs {
-			if r, err := d.Record(ref.Entity, ref.ID); err != nil || r != nil && !(&Draft{d}).Writable(r) {
+			r, err := d.Record(ref.Entity, ref.ID)
+			if err != nil {
 				return false, err
+			}
+			if r != nil && !(&Draft{d}).Writable(r) && (movedRoot.IsZero() || r.Root != movedRoot || moves && ref == op.Ref()) {
+				return false, nil
 			}
 		}
 	}

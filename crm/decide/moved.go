@@ -134,7 +134,11 @@ func groupTerritoryRejection(d *decider, item *crm.Record) (notice *crm.Record, 
 	if err := explainMove(d, item, root); err != nil {
 		return nil, err
 	}
-	if changesOnlyBusinessData(d) {
+	contained, err := namesOnlyHeldRecords(d, root)
+	if err != nil {
+		return nil, err
+	}
+	if contained && changesOnlyBusinessData(d) {
 		d.setField(item, crm.ReviewDispute, crm.DisputeMoved.Key(uint64(d.m.Node), root, item.Root))
 	}
 	if item.Root.IsZero() {
