@@ -179,6 +179,16 @@ func (l *revocationLog) deleteAgain(v revocation.Revocation, r *crm.Record) erro
 		if user != nil {
 			l.report(user, fmt.Sprintf("sign-in method removed (%s)", r.Value(crm.CredentialKind).Str()))
 		}
+		if err != nil || r.Value(crm.CredentialKind).Str() != "totp" {
+			return err
+		}
+		// A hostile branch could return only this statement, and the password alone must not sign the user in.
+		credentials, err := l.credentialsOf(id.String())
+		for _, c := range credentials {
+			if c.Value(crm.CredentialKind).Str() == "password" && !crm.IsCredentialCopy(c) {
+				l.edit(c).Deleted = true
+			}
+		}
 		return err
 	case crm.EntityPermission:
 		wildcard, err := l.permission(v.Role, crm.EveryEntity)
