@@ -3,6 +3,7 @@ package bulk_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -164,4 +165,17 @@ func testUndoChangesOfOneUser(t *testing.T, offline bool) {
 	hq.WantCount(t, "order_line", "quantity == 2", 2)
 	hq.WantCount(t, "invoice_line", "", 1)
 	hq.WantCount(t, "review", `status == "open" && kind != "notice"`, 0)
+}
+
+func TestUndo_KeepsARecordWithAnotherUsersFile(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, since := servertest.NewMaster(t), time.Now().Add(-time.Hour)
+		ben := author{t, hq.ClientOf(t, hq.Create(t, "user", api.Fields{"name": "Ben", "email": "ben@example.com", "roles": []string{"admin"}}))}
+		ben.create("lead", api.Fields{"last_name": "Unwanted"})
+		lead := ben.create("lead", api.Fields{"last_name": "Used"})
+		_, err := hq.Client.Files().Attach(t.Context(), "lead", lead, client.FileInfo{Name: "offer.txt", Size: 5, ModifiedAt: since}, strings.NewReader("offer"))
+		must(t, err)
+		servertest.RunMassUpdate(t, hq.Client, api.MassUpdate{Verb: api.MassUndo, By: "ben@example.com", Since: since})
+		hq.WantColumn(t, "lead", "", "last_name", "Used")
+	})
 }

@@ -220,6 +220,15 @@ func (u *userReverter) revertAlone(rec *crm.Record) (reversal, error) {
 	r.ops = slices.DeleteFunc(r.ops, func(op crm.Op) bool {
 		return slices.ContainsFunc(r.skipped, func(s history.UndoSkip) bool { return s.Reason != "" && s.Edit == op.Undoes })
 	})
+	if r.deletes() && u.rd.Restricted() { // others may have changed fields that the caller cannot see
+		whole, err := u.rd.Unscoped().Record(rec.Entity, rec.ID)
+		if err != nil {
+			return r, err
+		}
+		if unscoped, err := reversalOf(u.rd.Unscoped(), whole, u.selects); err != nil || !unscoped.deletes() {
+			return reversal{skipped: unscoped.skipped}, err
+		}
+	}
 	if len(r.ops) == 0 {
 		return r, nil
 	}
@@ -262,6 +271,13 @@ func (u *userReverter) refusal(rec *crm.Record, r reversal) (string, error) {
 // It also finds records that the caller cannot see.
 func (u *userReverter) remainingUser(rec *crm.Record, visited map[crm.RecordRef]bool) (*crm.Entity, error) {
 	visited[rec.Ref()] = true
+	if files := u.rd.FullSchema().EntityByID(catalog.File); files != nil { // a file names its record without a link
+		for file, err := range u.rd.Unscoped().Having(files, files.Field(field.Record), crm.TextValue(rec.ID.String())) {
+			if err != nil || !u.created(file) {
+				return files, err
+			}
+		}
+	}
 	for _, link := range importer.LinksTo(u.rd.FullSchema(), rec.Entity) {
 		if isIgnored(link.Entity) {
 			continue
