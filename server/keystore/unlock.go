@@ -37,11 +37,17 @@ func (s *Store) Unlock(ctx context.Context, address string, in api.UnlockRequest
 		return nil
 	}
 	allowed := func(key string) bool { return s.throttle.Take(key, s.env.Now()) == 0 }
+	// Requests over the limit are sampled, so that anonymous clients cannot fill the audit log.
+	record := func(method string, user crm.RecordID, email string) {
+		if !errors.Is(err, errTooManyAttempts) || allowed("audit") {
+			s.record(method+" from "+address, user, email, err)
+		}
+	}
 	if in.UnlockKey != "" {
 		if err = errTooManyAttempts; allowed(identity.Subnet(address)) {
 			err = s.unlockWithKey(in.UnlockKey)
 		}
-		s.record("unlock key from "+address, crm.RecordID{}, "", err)
+		record("unlock key", crm.RecordID{}, "")
 		return err
 	}
 	email := strings.TrimSpace(in.Email)
@@ -49,7 +55,7 @@ func (s *Store) Unlock(ctx context.Context, address string, in api.UnlockRequest
 	if err = errTooManyAttempts; allowed(identity.Subnet(address)) && allowed(loginOf(crm.RecordID{}, email)) {
 		err = s.unlockWithPassword(ctx, f, slot, in.Password)
 	}
-	s.record("password from "+address, slot.User, email, err)
+	record("password", slot.User, email)
 	return err
 }
 
