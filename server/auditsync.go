@@ -40,8 +40,8 @@ const (
 	// Each transfer costs a TLS handshake. After auditBurst of them, a replica starts one every auditInterval.
 	auditBurst    = 10
 	auditInterval = 2 * time.Minute
-	// auditPatience is how long transfers may fail before the node reports codeAuditNotSent.
-	auditPatience = time.Hour
+	// auditFailureLimit is how long transfers may fail before the node reports codeAuditNotSent.
+	auditFailureLimit = time.Hour
 
 	codeAuditNotSent crm.Code = "audit_not_sent"
 )
@@ -101,7 +101,7 @@ func (a *auditSync) runReplica(ctx context.Context) {
 			})
 			return err
 		})
-		stuck := errors.Is(err, errAuditRefused) || time.Since(workedAt) > auditPatience
+		stuck := errors.Is(err, errAuditRefused) || time.Since(workedAt) > auditFailureLimit
 		if wasStuck := a.stuck.Swap(stuck); err == nil {
 			checkedWith = upstream
 		} else if stuck && !wasStuck || crm.CodeOf(err) == crm.CodeCorrupt {
