@@ -173,7 +173,8 @@ func TestUndo_KeepsARecordWithAnotherUsersFile(t *testing.T) {
 		ben := author{t, hq.ClientOf(t, hq.Create(t, "user", api.Fields{"name": "Ben", "email": "ben@example.com", "roles": []string{"admin"}}))}
 		ben.create("lead", api.Fields{"last_name": "Unwanted"})
 		lead := ben.create("lead", api.Fields{"last_name": "Used"})
-		_, err := hq.Client.Files().Attach(t.Context(), "lead", lead, client.FileInfo{Name: "offer.txt", Size: 5, ModifiedAt: since}, strings.NewReader("offer"))
+		info := client.FileInfo{Name: "offer.txt", Size: 5, ModifiedAt: since}
+		_, err := hq.Client.Files().Attach(t.Context(), "lead", lead, info, strings.NewReader("offer"))
 		must(t, err)
 		servertest.RunMassUpdate(t, hq.Client, api.MassUpdate{Verb: api.MassUndo, By: "ben@example.com", Since: since})
 		hq.WantColumn(t, "lead", "", "last_name", "Used")
