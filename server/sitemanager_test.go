@@ -286,7 +286,9 @@ func TestSiteManager_MastersCheckAgain(t *testing.T) {
 // A thief who set a manager's password at the branch must not turn it into one that head office trusts.
 func TestSiteManager_OwnResetStaysSetAtBranch(t *testing.T) {
 	inStaffedSite(t, func(s *staffedSite) {
-		s.offline(func(mia *client.Client) { must(s.T, mia.Users().SetPassword(s.Context(), s.ids["mia"], secondStaffPassword)) })
+		s.offline(func(mia *client.Client) {
+			must(s.T, mia.Users().SetPassword(s.Context(), s.ids["mia"], secondStaffPassword))
+		})
 		for _, by := range []*client.Client{s.signIn(s.hq, "mia", secondStaffPassword), s.hq.Client} {
 			must(s.T, by.Users().SetPassword(s.Context(), s.ids["mia"], firstStaffPassword))
 			if got, want := crm.GenerationOf(s.hq.Record(s, "user", s.ids["mia"])).SetAtBranch, by != s.hq.Client; got != want {
