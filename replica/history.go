@@ -15,7 +15,7 @@ type History struct {
 	state *state
 }
 
-// Version changes when edits have been redacted or renumbered. It starts at 0 in each process.
+// Version changes when edits have been redacted, renumbered or backdated. It starts at 0 in each process.
 func (h History) Version() uint64 { return h.files.historyVersion.Load() }
 
 // ClockOffset returns how far the masters' clock was ahead when it was last measured, or 0 if it has not been.

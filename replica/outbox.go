@@ -57,6 +57,31 @@ func (ob *outbox) entries(ctx context.Context) ([]Entry, error) {
 	return out, err
 }
 
+// backdate implements [Replica.BackdateEdits].
+func (ob *outbox) backdate(step time.Duration) error {
+	var changed int
+	err := ob.files.journal.Update(func(j *store.JournalTx) (err error) {
+		changed, err = j.Backdate(ob.cfg.Now().UnixMilli(), step.Milliseconds())
+		return err
+	})
+	if err != nil || changed == 0 {
+		return err
+	}
+	ob.files.historyVersion.Add(1)
+	return ob.refreshDepth()
+}
+
+// Backdating returns how far [Replica.BackdateEdits] has moved e before the timestamp in its mutation, which is part of the
+// hash chain and cannot change. It returns 0 for a redacted entry.
+func Backdating(e store.Entry) time.Duration {
+	if m, err := crm.DecodeMutation(e.Bytes); err == nil {
+		if d := m.HLC.Time().Sub(time.UnixMilli(e.SavedAtMillis)); d > crm.MaxClockError {
+			return d.Round(time.Second) // so that consecutive edits share a push
+		}
+	}
+	return 0
+}
+
 // refreshDepth refreshes the cached size of the outbox.
 func (ob *outbox) refreshDepth() error { return ob.cacheDepth((*store.JournalTx).Depth) }
 

@@ -96,11 +96,13 @@ func (p *push) buildPush() (*syncproto.Push, inFlightPush, error) {
 			if err != nil && (crm.CodeOf(err) != crm.CodeCorrupt || len(f.Mutations) == 0) {
 				return err
 			}
-			if err != nil || where == store.Nowhere || size > p.window.ChunkSize() && len(f.Mutations) > 0 {
+			backdate := uint64(Backdating(e).Milliseconds())
+			fits := size <= p.window.ChunkSize() && backdate == f.BackdateMillis
+			if err != nil || where == store.Nowhere || !fits && len(f.Mutations) > 0 {
 				f.Remaining, err = countRemaining(j, fl.lastSeq, prevHash, lastSeq)
 				return err
 			}
-			f.Mutations = append(f.Mutations, e.Bytes)
+			f.Mutations, f.BackdateMillis = append(f.Mutations, e.Bytes), backdate
 			fl.lastSeq, fl.bytes, prevHash = e.Seq, size, e.Chain
 			fl.savedAtMillis = append(fl.savedAtMillis, e.SavedAtMillis)
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/replica/internal/upstream"
@@ -182,6 +183,10 @@ func (r *Replica) Files() (*store.Journal, *store.DB) { return r.files.journal, 
 func (r *Replica) ViewFiles(fn func(*store.JournalTx, *store.Tx) error) error {
 	return r.files.viewBoth(fn)
 }
+
+// BackdateEdits is called after the clock was set back by step. It moves the pending edits that are now in the future back
+// by as much, so that they do not win conflicts with later edits. It is idempotent.
+func (r *Replica) BackdateEdits(step time.Duration) error { return r.outbox.backdate(step) }
 
 // History returns a reader of the node's own edits.
 func (r *Replica) History() History { return History{r.files, r.state} }

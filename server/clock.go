@@ -78,13 +78,18 @@ func (k clockKeeper) Run(ctx context.Context) error {
 	if n.env.Hosted {
 		return nil
 	}
-	defer k.save()
+	var backdated time.Duration
+	defer func() {
+		k.backdateEdits(backdated)
+		k.save()
+	}()
 	var saved nodeclock.State
 	var savedChanges uint64
 	for ok := true; ok; ok = concurrency.Sleep(ctx, clockSaveInterval) {
 		if info, err := os.Stat(timesyncFile); err == nil && n.env.Monotonic != nil {
 			n.clock.Corroborate(info.ModTime())
 		}
+		backdated = k.backdateEdits(backdated)
 		s, changes := n.clock.State(), k.changeCount()
 		switched := s.Estimated() != saved.Estimated()
 		if switched && s.Estimated() {
@@ -92,12 +97,27 @@ func (k clockKeeper) Run(ctx context.Context) error {
 		} else if switched {
 			n.log().Info("using the system clock again")
 		}
-		if switched || changes != savedChanges || s.Time.Round(0).Sub(saved.Time).Abs() >= idleClockSaveInterval {
+		changed := switched || changes != savedChanges || s.SetBack != saved.SetBack
+		if changed || s.Time.Round(0).Sub(saved.Time).Abs() >= idleClockSaveInterval {
 			saved, savedChanges = s, changes
 			k.save()
 		}
 	}
 	return nil
+}
+
+// backdateEdits applies the part of [nodeclock.State.SetBack] that exceeds applied to a replica's pending edits. It returns
+// the total that has been applied.
+func (k clockKeeper) backdateEdits(applied time.Duration) time.Duration {
+	total := k.node.clock.State().SetBack
+	if total == applied || k.node.replica == nil {
+		return total
+	}
+	if err := k.node.replica.BackdateEdits(total - applied); err != nil {
+		k.node.log().Warn("failed to correct the times of pending edits; will retry", "error", err)
+		return applied
+	}
+	return total
 }
 
 // changeCount returns a number that grows with every edit that the node makes or receives.

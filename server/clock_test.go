@@ -183,34 +183,59 @@ func TestWrongClock_OnlineNodesKeepWorking(t *testing.T) {
 	})
 }
 
-func TestWrongClock_DoesNotWinConflicts(t *testing.T) {
-	runClockTrial(t, func(c *clockTrial) {
-		for _, days := range []int{3, 20} { // the node believes only the first
-			during := c.branch.Create(c, "account", api.Fields{"name": fmt.Sprint("During ", days)})
-			after := c.branch.Create(c, "account", api.Fields{"name": fmt.Sprint("After ", days)})
-			edit := func(n *servertest.Node, id string, fields api.Fields) {
-				n.Patch(c, "account", id, fields)
-				servertest.PassTime(2 * time.Second)
-			}
-			c.branch.Sync(c, c.hq)
-			c.branch.Disconnect(c)
-			c.boot(c.branch, c.truth.Now().AddDate(0, 0, days))
-			edit(c.branch, during, api.Fields{"name": "earlier"})
-			c.setClock(c.branch, c.truth.Now())
-			edit(c.hq, during, api.Fields{"name": "later", "description": "earlier"})
-			edit(c.branch, during, api.Fields{"description": "later"})
-			edit(c.branch, after, api.Fields{"description": "earlier"})
-			edit(c.hq, after, api.Fields{"description": "later"})
-			c.branch.Reconnect(c)
-			c.branch.Sync(c, c.hq)
-			for _, cell := range [][2]string{{during, field.Name}, {during, field.Description}, {after, field.Description}} {
-				item, _, err := c.hq.Client.Records().Get(c.Context(), "account", cell[0], client.ReadOptions{})
-				if must(c, err); string(item.Fields[cell[1]]) != `"later"` {
-					c.Errorf("%d days ahead: the %s of %s is %s", days, cell[1], item.Fields[field.Name], item.Fields[cell[1]])
-				}
-			}
+// edit changes an account, and lets enough time pass for the nodes to notice a change of their clocks.
+func (c *clockTrial) edit(n *servertest.Node, id string, fields api.Fields) {
+	n.Patch(c, "account", id, fields)
+	servertest.PassTime(11 * time.Second)
+}
+
+func (c *clockTrial) wantLaterEditsWon(ids ...string) {
+	c.Helper()
+	c.branch.Reconnect(c)
+	c.branch.Sync(c, c.hq)
+	for i, id := range ids {
+		item, _, err := c.hq.Client.Records().Get(c.Context(), "account", id, client.ReadOptions{})
+		if must(c, err); item.Text(field.Name) != "later" || item.Text(field.Description) != "later" {
+			c.Errorf("account %d has the name %q and the description %q", i, item.Text(field.Name), item.Text(field.Description))
 		}
-	})
+	}
+}
+
+func TestWrongClock_DoesNotWinConflicts(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, tt := range map[string]struct {
+		ahead, syncAfter time.Duration
+		correct          func(*clockTrial, *servertest.Node, time.Time)
+	}{
+		"OneHour":           {time.Hour, 2 * time.Hour, (*clockTrial).setClock},
+		"ThreeDays":         {3 * day, 0, (*clockTrial).setClock},
+		"CorrectedWhileOff": {3 * day, 4 * day, (*clockTrial).boot},
+		"Implausible":       {20 * day, 0, (*clockTrial).setClock},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runClockTrial(t, func(c *clockTrial) {
+				var ids []string
+				for _, name := range []string{"Before", "During", "After"} {
+					ids = append(ids, c.branch.Create(c, "account", api.Fields{"name": name}))
+				}
+				conflict := func(id string) {
+					c.edit(c.hq, id, api.Fields{"name": "earlier"})
+					c.edit(c.branch, id, api.Fields{"name": "later", "description": "earlier"})
+					c.edit(c.hq, id, api.Fields{"description": "later"})
+				}
+				c.branch.Sync(c, c.hq)
+				c.branch.Disconnect(c)
+				conflict(ids[0])
+				c.boot(c.branch, c.truth.Now().Add(tt.ahead))
+				conflict(ids[1])
+				tt.correct(c, c.branch, c.truth.Now())
+				conflict(ids[2])
+				c.truth.Advance(tt.syncAfter)
+				c.boot(c.branch, c.truth.Now())
+				c.wantLaterEditsWon(ids...)
+			})
+		})
+	}
 }
 
 func TestWrongClock_LongDowntimeIsConfirmed(t *testing.T) {

@@ -129,6 +129,27 @@ func (tx *JournalTx) Append(e Entry) error {
 	return tx.addDepth(1, len(e.Bytes))
 }
 
+// Backdate subtracts stepMillis from SavedAtMillis of the outbox entries that were saved after nowMillis, or more if one
+// would remain in the future. It returns their number.
+func (tx *JournalTx) Backdate(nowMillis, stepMillis int64) (int, error) {
+	var future []Entry
+	for e, err := range tx.Outbox(0) {
+		if err != nil {
+			return 0, err
+		}
+		if e.SavedAtMillis > nowMillis {
+			future, stepMillis = append(future, e), max(stepMillis, e.SavedAtMillis-nowMillis)
+		}
+	}
+	for _, e := range future {
+		e.SavedAtMillis -= stepMillis
+		if err := tx.putChecksummed(bucketOutbox, seqKey(e.Seq), e.encode()); err != nil {
+			return 0, err
+		}
+	}
+	return len(future), nil
+}
+
 // A Depth describes the size of the outbox.
 type Depth struct {
 	Entries             int

@@ -15,7 +15,7 @@ type NodeState struct {
 	Incarnation       crm.Incarnation
 	LastSeq           crm.Seq       // highest committed sequence number
 	LastHash          crm.ChainHash // chain hash after LastSeq
-	LastHLC           crm.HLC       // effective time of LastSeq; never decreases
+	LastHLC           crm.HLC       // effective time of LastSeq
 	Cursor            crm.Rev       // last revision that the node reported as applied
 	MinPendingSeenRev crm.Rev       // lowest revision that any pending op of the node refers to; 0 if there is none
 	LastContactMillis int64         // time of last contact, in Unix milliseconds

@@ -36,7 +36,7 @@ func samples() []Frame {
 		&Welcome{Proto: 4, Timeline: 1, Incarnation: 3, LastSeq: 4000, LastHash: chain, Head: 1 << 41, HelloSent: 1_760_000_000_123,
 			Received: 1_760_000_000_223, Sent: 1_760_000_000_224, BackupRev: 77, IsLeader: true, Masters: []string{"oslo:7100", "[::1]:7100"},
 			Lineage: []Fork{{Timeline: 7, Rev: 4000}, {Timeline: 1 << 63, Rev: 1 << 40}}, AgeMillis: 1500, ChainHistory: []crm.ChainHash{{1}, {2, 15: 3}}},
-		&Push{First: 4001, Remaining: 300, Mutations: [][]byte{m, append(m, 1)}},
+		&Push{First: 4001, Remaining: 300, BackdateMillis: 3_600_000, Mutations: [][]byte{m, append(m, 1)}},
 		&Pushed{Seq: 4002},
 		&Batch{Timeline: 1, From: 5, To: 300, Final: true, DecidedSeq: 4002,
 			Outcomes:        []crm.Outcome{{Node: 12, Seq: 4001, Rev: 299, Kind: crm.Rejected, Code: crm.CodeGuard, Message: "credit limit"}},

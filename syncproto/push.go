@@ -15,6 +15,9 @@ type Push struct {
 	First     crm.Seq  // sequence number of Mutations[0]
 	Mutations [][]byte // canonical encodings, at least one, at most MaxPush together
 	Remaining uint32   // how far the outbox extends beyond Mutations, in sequence numbers
+
+	// BackdateMillis is how far the replica's clock was set back after it made Mutations.
+	BackdateMillis uint64
 }
 
 // Kind returns KindPush.
@@ -23,6 +26,7 @@ func (*Push) Kind() Kind { return KindPush }
 func (f *Push) fields(c *codec) {
 	number(c, "first", &f.First)
 	number(c, "remaining", &f.Remaining)
+	numberAtMost(c, "backdate_ms", &f.BackdateMillis, maxMillis)
 	c.mutations("mutations", &f.Mutations)
 }
 

@@ -23,6 +23,17 @@ type State struct {
 	System      time.Time `json:"system"`                // the system clock at Time
 	Floor       time.Time `json:"floor"`                 // the last confirmed time, plus the time spent running since
 	EstimatedAt time.Time `json:"estimated_at,omitzero"` // when Time was last an estimate
+
+	// SetBack is the sum of the steps by which Time has gone back since the saved state, if larger than [crm.MaxClockError].
+	SetBack time.Duration `json:"-"`
+}
+
+// useSystem sets the time to the system clock.
+func (s *State) useSystem() {
+	if step := wallSub(s.Time, s.System); step > crm.MaxClockError {
+		s.SetBack += step
+	}
+	s.Time = s.System
 }
 
 // Estimated reports whether the system clock is implausible, so that Time is an estimate.
@@ -67,7 +78,8 @@ func (c *Clock) advance() *State {
 	s, elapsed := &c.state, readAt.Sub(c.readAt)
 	c.readAt, s.System, s.Time, s.Floor = readAt, system, s.Time.Add(elapsed), s.Floor.Add(elapsed)
 	if wallSub(s.Floor, system) <= floorTolerance && wallSub(system, s.Time) <= MaxStep {
-		s.Time, s.Floor = system, later(s.Floor, system.Add(-MaxStep))
+		s.useSystem()
+		s.Floor = later(s.Floor, system.Add(-MaxStep))
 	} else {
 		s.Time, s.EstimatedAt = s.Time.In(system.Location()), s.Time
 	}
@@ -111,7 +123,8 @@ func (s *State) confirm(t time.Time) bool {
 		s.EstimatedAt = s.System
 	}
 	if agrees {
-		s.Time, s.Floor = s.System, s.System
+		s.useSystem()
+		s.Floor = s.System
 	}
 	return agrees
 }

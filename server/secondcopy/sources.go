@@ -25,8 +25,13 @@ func (s editSource) after(n uint64) cursor {
 		if err != nil || len(entries) == 0 {
 			return nil, mark{}, err
 		}
-		data := binary.AppendVarint(nil, s.history.ClockOffset().Milliseconds())
-		for _, e := range entries {
+		backdating := replica.Backdating(entries[0])
+		data := binary.AppendVarint(nil, (s.history.ClockOffset() - backdating).Milliseconds())
+		for i, e := range entries {
+			if replica.Backdating(e) != backdating {
+				entries = entries[:i]
+				break
+			}
 			data = append(binary.AppendUvarint(data, uint64(len(e.Bytes))), e.Bytes...)
 		}
 		last := entries[len(entries)-1]

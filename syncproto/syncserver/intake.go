@@ -18,14 +18,15 @@ type intake struct {
 	node        crm.NodeID
 	incarnation crm.Incarnation
 
-	acked         crm.Seq  // the highest sequence number acknowledged to the replica
-	rejected      bool     // a push was rejected, so gaps and duplicates are expected in later ones
-	firstUnacked  crm.Seq  // sequence number of unacked[0]
-	unacked       [][]byte // unacknowledged mutations of the current push
-	remaining     uint32   // see syncproto.Push
-	inFlight      int      // number of mutations at the start of unacked that have been submitted
-	maxInFlight   int      // limit of inFlight after an unknown outcome, until the end of the push; 0 means none
-	reservedBytes int      // bytes reserved in the backlog
+	acked          crm.Seq  // the highest sequence number acknowledged to the replica
+	rejected       bool     // a push was rejected, so gaps and duplicates are expected in later ones
+	firstUnacked   crm.Seq  // sequence number of unacked[0]
+	unacked        [][]byte // unacknowledged mutations of the current push
+	remaining      uint32   // see syncproto.Push
+	backdateMillis int64    // see syncproto.Push
+	inFlight       int      // number of mutations at the start of unacked that have been submitted
+	maxInFlight    int      // limit of inFlight after an unknown outcome, until the end of the push; 0 means none
+	reservedBytes  int      // bytes reserved in the backlog
 }
 
 // beginPush starts processing a push and takes over its backlog reservation. After an error, the caller
@@ -45,7 +46,14 @@ func (i *intake) beginPush(p queuedPush, offsetMillis int64) (Action, error) {
 		i.srv.cfg.Observe.Refused(syncproto.CodeFrame)
 	}
 	i.firstUnacked, i.unacked, i.remaining = p.push.First, p.push.Mutations, p.push.Remaining
-	return Action{Submit: i.nextSubmission(offsetMillis)}, nil
+	i.backdateMillis = int64(p.push.BackdateMillis)
+	return Action{Submit: i.nextSubmission(i.pushOffset(offsetMillis))}, nil
+}
+
+// pushOffset returns the offset for the mutations of the current push, given that of the replica's clock.
+func (i *intake) pushOffset(clockOffsetMillis int64) int64 {
+	const lowest = -1 << 43 // about 270 years; both terms are untrusted, and the result must fit in a Forward
+	return max(clockOffsetMillis-i.backdateMillis, lowest)
 }
 
 // checkPush verifies that a push holds only the node's own mutations, in order.
@@ -111,7 +119,7 @@ func (i *intake) handleReply(r Reply, err error, offsetMillis int64) (Action, er
 	i.firstUnacked, i.unacked = i.firstUnacked+crm.Seq(acked), i.unacked[acked:]
 	i.acked = max(i.acked, r.LastSeq)
 	i.maxInFlight = min(2*i.maxInFlight, len(i.unacked))
-	return Action{Send: frames(&syncproto.Pushed{Seq: r.LastSeq}), Submit: i.nextSubmission(offsetMillis)}, nil
+	return Action{Send: frames(&syncproto.Pushed{Seq: r.LastSeq}), Submit: i.nextSubmission(i.pushOffset(offsetMillis))}, nil
 }
 
 // handleRejection returns the frame that explains why mutations were not accepted, and an error if the
@@ -165,10 +173,12 @@ func takePushes(queue []queuedPush) (p queuedPush, rest []queuedPush) {
 			break
 		}
 		joined := slices.Concat(p.push.Mutations, next.push.Mutations)
-		if countFitting(joined) < len(joined) {
+		if countFitting(joined) < len(joined) || next.push.BackdateMillis != p.push.BackdateMillis {
 			break
 		}
-		p = queuedPush{&syncproto.Push{First: p.push.First, Mutations: joined, Remaining: next.push.Remaining}, p.size + next.size}
+		push := *next.push
+		push.First, push.Mutations = p.push.First, joined
+		p = queuedPush{&push, p.size + next.size}
 	}
 	return p, rest
 }
