@@ -314,3 +314,17 @@ func TestWrongClock_HolidayNeedsNoConfirmation(t *testing.T) {
 		c.wantWarning(c.branch, false)
 	})
 }
+
+func TestWrongClock_LeaderDoesNotWinConflicts(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		id := c.branch.Create(c, "account", api.Fields{"name": "Harbor"})
+		c.branch.Sync(c, c.hq)
+		c.branch.Disconnect(c)
+		c.boot(c.hq, c.truth.Now().AddDate(0, 0, 3))
+		c.edit(c.hq, id, api.Fields{"name": "earlier"})
+		c.boot(c.hq, c.truth.Now())
+		c.edit(c.branch, id, api.Fields{"name": "later", "description": "earlier"})
+		c.edit(c.hq, id, api.Fields{"description": "later"})
+		c.wantLaterEditsWon(id)
+	})
+}

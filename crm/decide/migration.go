@@ -64,6 +64,9 @@ func markImport(d *decider) {
 // instead of the time of the import, so that an old export loses to what its node had not seen.
 func isLater(d *decider, r *crm.Record, cur *crm.Cell, op *crm.Op) bool {
 	own, other := d.stamp, cur.Stamp
+	if d.env.Received != 0 && other.HLC.Time().Sub(d.env.Received.Time()) > crm.MaxClockError {
+		other.HLC = 0 // a leader's clock was ahead, so the time is unknown
+	}
 	if at := sourceTimeOf(op); at.Kind() == crm.Instant {
 		own.HLC = min(own.HLC, crm.NewHLC(max(at.Int(), 0)))
 	}

@@ -207,6 +207,7 @@ func (r *DryRunner) dryRunMutation(run *dryRun, raw []byte) (mark byte, err erro
 	if err != nil {
 		return 0, err
 	}
+	env.Received = crm.NewHLC(run.receivedMillis)
 	marker := crashMarker{node: m.Node, seq: m.Seq, chainHash: m.chainHash}
 	crashes := r.crashMarkers.crashes(marker)
 	if crashes >= opaqueAfterCrashes {

@@ -200,6 +200,7 @@ func (m *model) applyNext(at time.Duration, index uint64, n *modelNode, nodeInfo
 	env := decide.Env{
 		Rev:      m.Head() + 1,
 		HLC:      effectiveTime(mut.HLC, offset, receivedMillis, n.hlc),
+		Received: crm.NewHLC(receivedMillis),
 		Site:     nodeInfo.site,
 		Home:     nodeInfo.home,
 		AtMaster: nodeInfo.role == roleMaster,
