@@ -26,15 +26,16 @@ func main() { os.Exit(runProcess()) }
 
 // runProcess runs the command of this process and returns its exit code.
 func runProcess() int {
+	// Time.In would drop the monotonic reading, without which periodic tasks stop when the clock is set back.
+	time.Local = localZone()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	zone := localZone()
 	process := &cli.Process{
 		Command: os.Args[0], Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
 		ReadPassword: func() (string, error) { b, err := term.ReadPassword(int(os.Stdin.Fd())); return string(b), err },
 		StdinTTY:     isTerminal(os.Stdin), StdoutTTY: isTerminal(os.Stdout), StderrTTY: isTerminal(os.Stderr),
-		LookupEnv: os.LookupEnv, Now: func() time.Time { return time.Now().In(zone) },
+		LookupEnv: os.LookupEnv, Now: time.Now,
 		Open:     func(name string) (cli.File, error) { return os.Open(name) },
 		Create:   func(name string) (cli.File, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600) },
 		ReadFile: os.ReadFile,

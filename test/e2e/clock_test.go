@@ -17,7 +17,7 @@ import (
 // BAD_CLOCK environment variable names. The product has no such option, so the build overlays main.go.
 func buildWithSkewedClock(ctx context.Context, t *testing.T) string {
 	t.Helper()
-	const clock = "return time.Now().In(zone) }"
+	const clock = "Now: time.Now,"
 	path, err := filepath.Abs("../../cmd/tradepost/main.go")
 	must(t, err)
 	source, err := os.ReadFile(path)
@@ -28,7 +28,7 @@ func buildWithSkewedClock(ctx context.Context, t *testing.T) string {
 	dir := t.TempDir()
 	patchedPath := filepath.Join(dir, "main.go")
 	must(t, os.WriteFile(patchedPath, []byte(strings.Replace(string(source), clock,
-		`
+		`Now: func() time.Time {
 			text, err := os.ReadFile(os.Getenv("BAD_CLOCK"))
 			if err != nil {
 				panic(err)
@@ -37,8 +37,8 @@ func buildWithSkewedClock(ctx context.Context, t *testing.T) string {
 			if err != nil {
 				panic(err)
 			}
-			return time.Now().Add(off).In(zone)
-		}`, 1)), 0o600))
+			return time.Now().Add(off).Round(0)
+		},`, 1)), 0o600))
 	list, err := json.Marshal(map[string]map[string]string{"Replace": {path: patchedPath}})
 	must(t, err)
 	overlay := filepath.Join(dir, "overlay.json")
