@@ -72,7 +72,8 @@ func (k clockKeeper) observeUpstream(offset, rtt time.Duration) (changed bool) {
 	return n.clock.Now().Add(offset).Before(n.cert.ExpiresAt()) && n.clock.Observe(offset, rtt)
 }
 
-// Run saves the time until ctx ends.
+// Run saves the time until ctx ends. It returns [ErrRestart] after an estimate was replaced by an earlier time: an estimate
+// has no monotonic reading, so periodic tasks would wait until it comes again.
 func (k clockKeeper) Run(ctx context.Context) error {
 	n := k.node
 	if n.env.Hosted {
@@ -85,6 +86,7 @@ func (k clockKeeper) Run(ctx context.Context) error {
 	}()
 	var saved nodeclock.State
 	var savedChanges uint64
+	var needsRestart bool
 	for ok := true; ok; ok = concurrency.Sleep(ctx, clockSaveInterval) {
 		if info, err := os.Stat(timesyncFile); err == nil && n.env.Monotonic != nil {
 			n.clock.Corroborate(info.ModTime())
@@ -97,13 +99,25 @@ func (k clockKeeper) Run(ctx context.Context) error {
 		} else if switched {
 			n.log().Info("using the system clock again")
 		}
+		needsRestart = needsRestart || saved.Estimated() && s.SetBack != saved.SetBack
 		changed := switched || changes != savedChanges || s.SetBack != saved.SetBack
 		if changed || s.Time.Round(0).Sub(saved.Time).Abs() >= idleClockSaveInterval {
 			saved, savedChanges = s, changes
 			k.save()
 		}
+		if needsRestart && k.canRestart(ctx) {
+			n.log().Info("node restarting, because its estimate of the time was ahead")
+			n.commands.restarting.Store(true)
+			return ErrRestart
+		}
 	}
 	return nil
+}
+
+// canRestart is false at an offline replica, whose keys a restart could lock.
+func (k clockKeeper) canRestart(ctx context.Context) bool {
+	n := k.node
+	return n.env.Restartable != nil && (n.replica == nil || n.replica.Status().Connected) && n.env.Restartable(ctx) == nil
 }
 
 // backdateEdits applies the part of [nodeclock.State.SetBack] that exceeds applied to a replica's pending edits. It returns

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
@@ -326,5 +328,31 @@ func TestWrongClock_LeaderDoesNotWinConflicts(t *testing.T) {
 		c.edit(c.branch, id, api.Fields{"name": "later", "description": "earlier"})
 		c.edit(c.hq, id, api.Fields{"description": "later"})
 		c.wantLaterEditsWon(id)
+	})
+}
+
+func TestWrongClock_EarlierTimeRestartsTheNode(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		c.branch.Stop()
+		c.hq.Stop()
+		c.truth.Advance(20 * 24 * time.Hour)
+		c.boot(c.branch, c.truth.Now())
+		c.branch.ConfirmClock(c) // by mistake
+		c.branch.Stop()
+		c.truth.Advance(-20 * 24 * time.Hour)
+		c.hq.Restart(c)
+
+		env := c.branch.Env
+		env.Now, env.Restartable = c.truth.Now, func(context.Context) error { return nil }
+		for _, want := range []error{server.ErrRestart, nil} {
+			n, err := server.Open(c.branch.Settings, env)
+			must(c, err)
+			ctx, cancel := context.WithCancel(c.Context())
+			timer := time.AfterFunc(time.Minute, cancel)
+			if err := errors.Join(n.Run(ctx), n.Close()); !errors.Is(err, want) {
+				c.Errorf("the branch stopped with %v, want %v", err, want)
+			}
+			timer.Stop()
+		}
 	})
 }

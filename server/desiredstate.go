@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// ErrRestart is returned by [Node.Run] when an admin has requested a restart. The caller should close the
+// ErrRestart is returned by [Node.Run] when an admin or a corrected clock requires a restart. The caller should close the
 // node and execute the binary again. The encrypted directory stays unlocked for the new process, so call
 // [LockDisk] if none is started.
 var ErrRestart = errors.New("restart requested")
@@ -38,10 +38,10 @@ const (
 type commandRunner struct {
 	node         *Node
 	drainBlocker atomic.Pointer[string] // what a drain is waiting for
+	restarting   atomic.Bool            // the node stops with ErrRestart
 
 	// Owned by the goroutine that calls Run:
 	changes       <-chan crm.Change // nil if not subscribed
-	restarting    bool              // Run has returned ErrRestart
 	ownRecord     discovery.Node
 	recordVersion crm.Version
 	// revision of the restart command in the node's record when this process first read that record
@@ -251,7 +251,7 @@ func (cr *commandRunner) restart(ctx context.Context) error {
 		}
 		if err == nil {
 			cr.node.log().Info("node restarting", "by", cr.ownRecord.Restart.By)
-			cr.restarting = true
+			cr.restarting.Store(true)
 			return ErrRestart
 		}
 		cr.node.http.Serving().SetRestarting(false)

@@ -85,7 +85,7 @@ func (n *Node) relayConfig(cert *auth.NodeCert, ca *x509.Certificate) *replica.R
 // lockDisk removes the key from the kernel after the node has closed its files. It keeps the key during a
 // restart, because only masters provide it and a replica behind a relay may be unable to reach a master.
 func (n *Node) lockDisk() {
-	if n.commands.restarting {
+	if n.commands.restarting.Load() {
 		return
 	}
 	if err := diskcrypt.LockOnClose(n.settings.Dir); err != nil {

@@ -88,3 +88,16 @@ func TestClock_LongDowntimeNeedsConfirmation(t *testing.T) {
 		m.want(t, name, 0, false)
 	}
 }
+
+func TestClock_CorrectionUndoesFalseTimeOfAnotherNode(t *testing.T) {
+	m := newMachine()
+	m.Observe(200*day, 0)
+	m.want(t, "plausible clock", 0, false)
+	m.restart(0, -7*365*day)
+	m.Observe(200*day, 0)
+	m.skew = 0
+	m.want(t, "corrected", 0, false)
+	if got := m.State().SetBack; got != 200*day {
+		t.Errorf("set back by %v, want 200 days", got)
+	}
+}
