@@ -356,3 +356,28 @@ func TestWrongClock_EarlierTimeRestartsTheNode(t *testing.T) {
 		}
 	})
 }
+
+func TestWrongClock_AtSetup(t *testing.T) {
+	for _, days := range []int{-2500, 100} {
+		runClockTrial(t, func(c *clockTrial) {
+			c.branch.Stop()
+			c.hq.Stop()
+			c.truth.Advance(time.Duration(-days) * 24 * time.Hour)
+			for _, n := range []*servertest.Node{c.hq, c.branch} {
+				c.boot(n, c.truth.Now())
+				n.ConfirmClock(c)
+				n.Restart(c)
+			}
+			if days < 0 {
+				approveEnrollment(c.T, c.hq, c.branch)
+			}
+			c.branch.Sync(c, c.hq)
+			porto := c.hq.AddBranch(c, "porto", "iberia")
+			for _, n := range []*servertest.Node{c.hq, c.branch, porto} {
+				c.wantWarning(n, false)
+				servertest.Eventually(c, n.Keys().CheckCanEncrypt)
+				awaitNationalID(c.T, c.hq, n.Create(c, "contact", api.Fields{"last_name": "Silva", "national_id": "A-1"}), "A-1")
+			}
+		})
+	}
+}

@@ -17,6 +17,7 @@ import (
 
 // KeyringStatusOf returns the status of a keyring and its root keys, without any key material.
 func KeyringStatusOf(r *fieldcrypt.Ring, now time.Time) api.KeyringStatus {
+	now = r.SelectionTime(now)
 	out := api.KeyringStatus{Ready: r.ActiveRoot(now) != nil, Destroyed: r.DestroyedCount()}
 	if key := r.RecoveryKey(); key.Public != "" {
 		out.RecoveryKey = &api.ClusterRecoveryKey{PublicKey: key.Public, CreatedAt: time.UnixMilli(key.CreatedAt).UTC()}

@@ -44,7 +44,7 @@ func (re reencryptor) newScanner() queue.Scanner {
 	var checked crm.Rev
 	return func(ctx context.Context, c *app.Call) ([]queue.Work, error) {
 		now, since := c.App.Now(), checked
-		root := re.Keys.Ring().ActiveRoot(now)
+		root := re.Keys.Ring().ActiveRoot(re.Keys.Now())
 		if root == nil {
 			return nil, nil
 		}

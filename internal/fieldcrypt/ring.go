@@ -123,6 +123,18 @@ func (r *Ring) Root(id RootID) *Root {
 	return nil
 }
 
+// SelectionTime returns the time for which to select the active root. That is now, unless the clock is behind or the
+// cluster was created under a clock that was ahead. It is then the time of the newest root.
+func (r *Ring) SelectionTime(now time.Time) time.Time {
+	if r.Empty() || r.ActiveGlobalRoot(now) != nil {
+		return now
+	}
+	if r.HasAllKeys() && r.roots[0].ActiveFrom <= now.UnixMilli() { // a master waits until the others have a new root
+		return now
+	}
+	return time.UnixMilli(r.roots[len(r.roots)-1].ActiveFrom)
+}
+
 // ActiveRoot returns the newest root that is active at now, or nil.
 func (r *Ring) ActiveRoot(now time.Time) *Root {
 	return r.newestActive(now, func(*Root) bool { return true })

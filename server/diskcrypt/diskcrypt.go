@@ -40,7 +40,7 @@ func replaceFile(path string, b []byte) error { return atomicfile.Write(path, b,
 // stolen node does not have the disk keys of other nodes, so those keys need no rotation, and an earlier key
 // export can still unlock those nodes.
 func newDiskKey(ring *fieldcrypt.Ring, n crm.NodeID, generation uint32, now time.Time) (fscrypt.KeyID, fscrypt.Key, error) {
-	if root := ring.ActiveGlobalRoot(now); root != nil {
+	if root := ring.ActiveGlobalRoot(ring.SelectionTime(now)); root != nil {
 		if key, ok := ring.DiskKey(n, root.ID, generation); ok {
 			return fscrypt.KeyID{Root: uint32(root.ID), Generation: generation}, key, nil
 		}
@@ -238,7 +238,7 @@ func RotateKey(dir string, node crm.NodeID, ring *fieldcrypt.Ring, env config.En
 	if err == nil {
 		previousID = encDir.KeyID()
 		previousKey, ok := ring.DiskKey(node, fieldcrypt.RootID(previousID.Root), previousID.Generation)
-		root := ring.ActiveGlobalRoot(env.Now())
+		root := ring.ActiveGlobalRoot(ring.SelectionTime(env.Now()))
 		if !ok || root == nil || uint32(root.ID) == previousID.Root && !encDir.KeyDisclosed() {
 			return // no rotation is needed, or the keys came from a relay, which has no disk keys
 		}

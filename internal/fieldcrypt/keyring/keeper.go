@@ -81,17 +81,13 @@ func codeOf(err error) crm.Code {
 // Ring returns the current keyring, or nil if there is none.
 func (k *Keeper) Ring() *fieldcrypt.Ring { return k.ring.Load() }
 
-// Now returns the time that selects the active root. A replica whose clock is before all usable roots, as after a power
-// cut with an empty clock battery, uses the newest root.
+// Now returns the time that selects the active root; see [fieldcrypt.Ring.SelectionTime].
 func (k *Keeper) Now() time.Time {
 	now := time.Now()
 	if k.cfg.Now != nil {
 		now = k.cfg.Now()
 	}
-	if r := k.Ring(); !r.HasAllKeys() && !r.Empty() && r.ActiveGlobalRoot(now) == nil {
-		return time.UnixMilli(r.Roots()[len(r.Roots())-1].ActiveFrom)
-	}
-	return now
+	return k.Ring().SelectionTime(now)
 }
 
 // Update replaces the ring with the result of fn. If the keyring has a file, the new ring is durable
