@@ -68,6 +68,8 @@ type relay struct {
 	server      *serving.Server
 	linkChanged signal // fires when the link changes
 
+	nonMemberRenewal sync.Mutex // held while forwarding the renewal of a removed or unknown node
+
 	mu      sync.Mutex // protects the fields below
 	link    *serving.Link
 	reports map[crm.NodeID]syncproto.Report // downstream progress that is not forwarded yet
@@ -136,9 +138,7 @@ func (rl *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	case err != nil || id.Role != auth.RoleReplica:
 		rl.cfg.Logger.Debug("rejected a peer that is not a replica", "from", c.RemoteAddr(), "peer", id, "error", err)
 	case auth.IsRenewal(state.NegotiatedProtocol): // the peer's certificate may have expired
-		if rl.cfg.Relay.ServeRenewal != nil {
-			rl.cfg.Relay.ServeRenewal(ctx, c)
-		}
+		rl.serveRenewal(ctx, c, id)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
 		rl.serveKeys(ctx, c, id)
 	case slices.Contains([]string{auth.ALPNRevoke, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob, auth.ALPNAudit}, state.NegotiatedProtocol):
@@ -148,6 +148,20 @@ func (rl *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 		rl.cfg.Logger.Debug("downstream relay disconnected", "node", id.Node, "error", err)
 	default:
 		rl.server.Serve(ctx, c, conn, id)
+	}
+}
+
+// serveRenewal forwards a renewal. The upstream limits this relay's connections, so removed and unknown nodes share one.
+// They are not refused, because only a master can tell them that they were removed.
+func (rl *relay) serveRenewal(ctx context.Context, c *tls.Conn, id auth.Identity) {
+	if st, err := rl.server.NodeStatus(crm.NodeID(id.Node)); err != nil || st.CheckMember(id) != nil {
+		if !rl.nonMemberRenewal.TryLock() {
+			return
+		}
+		defer rl.nonMemberRenewal.Unlock()
+	}
+	if rl.cfg.Relay.ServeRenewal != nil {
+		rl.cfg.Relay.ServeRenewal(ctx, c)
 	}
 }
 

@@ -225,6 +225,46 @@ func TestEnrollment_ThroughAChainOfRelays(t *testing.T) {
 	})
 }
 
+func TestEnrollment_RemovedNodeCannotBlockARelay(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, stolen := newPair(t)
+		relay := hq.AddRelay(t)
+		stolen.Stop()
+		must(t, hq.Master().RemoveNode(t.Context(), "admin", stolen.Identity().Node))
+		relay.Sync(t, hq)
+		for range 8 {
+			cfg := auth.RenewalTLS(stolen.Cert(), hq.CA(), auth.ALPNRenewTunnel)
+			c, err := peer.Dial(t.Context(), hq.Env.Dial, relay.Settings.Listen.Sync, cfg)
+			must(t, err)
+			defer c.Close()
+		}
+		servertest.PassTime(time.Second)
+		renewer := &nodecert.Renewer{Cert: relay.Cert(), CA: hq.CA(), Dir: t.TempDir(), Env: hq.Env, Latest: time.Now,
+			Upstreams: func() (string, []string) { return hq.Settings.Listen.Sync, nil }}
+		must(t, renewer.Renew(t.Context()))
+	})
+}
+
+// Offering a renewal turns off the check of dates, so the handshake must fail at a port that does not serve it.
+func TestEnrollment_OfferOpensNoOtherProtocol(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		relay := hq.AddRelay(t)
+		for addr, protocol := range map[string]string{hq.Settings.Listen.Raft: auth.ALPNRaft, relay.Settings.Listen.Sync: auth.ALPNSync} {
+			cfg := auth.RenewalTLS(branch.Cert(), hq.CA(), protocol, "http/1.1", auth.ALPNRenew)
+			cfg.VerifyConnection = nil
+			c, err := peer.Dial(t.Context(), hq.Env.Dial, addr, cfg)
+			if err == nil {
+				_, err = c.Read(make([]byte, 1))
+				c.Close()
+			}
+			if err == nil || !strings.Contains(err.Error(), "remote error: tls") {
+				t.Errorf("%s: got %v, want a failed handshake", protocol, err)
+			}
+		}
+	})
+}
+
 func TestEnrollment_ExpiredMastersAndANewLeader(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		m := servertest.NewTrio(t)
