@@ -5,9 +5,15 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
+// MarkRemoved records a removal that a master has reported outside a sync session. See [Replica.Ready].
+func (r *Replica) MarkRemoved() error { return r.handshaker.markRemoved() }
+
 // markRemoved durably records that the cluster has removed this node. The node stops accepting edits,
 // which could never be delivered, but still serves reads.
 func (hs *handshaker) markRemoved() error {
+	if hs.state.isRemoved() {
+		return nil
+	}
 	hs.cfg.Logger.Error("this node was removed from the cluster and no longer accepts edits")
 	return hs.setRemoved([]byte{1})
 }

@@ -25,6 +25,7 @@ func openCertRenewal(n *Node) {
 		return n.clock.Latest()
 	}
 	n.renewer = &nodecert.Renewer{Cert: n.cert, CA: n.ca, Dir: n.settings.Dir, Env: n.env, Latest: latest,
+		OnRemoved: func() error { return n.replica.MarkRemoved() },
 		Upstreams: func() (string, []string) { return n.upstreamAddr(), n.replica.Upstreams() }}
 	n.problems.add(n.renewer.Problem)
 	n.problems.add(func() *api.NodeProblem { return webcert.Problem(webcert.Current(n.listener), n.env.Now()) })

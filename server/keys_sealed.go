@@ -168,6 +168,7 @@ func awaitUnlock(ctx context.Context, s config.Settings, env config.Env, keys *k
 	if err != nil {
 		return err
 	}
+	renewer.OnRemoved = keys.Destroy
 	keys.MarkDisclosed()
 	listener, err := listenHTTP(s, env)
 	if err != nil {

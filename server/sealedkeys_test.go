@@ -17,11 +17,13 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -242,6 +244,22 @@ func TestSealedKeys_FollowUsersErasuresAndRemoval(t *testing.T) {
 			}
 			return nil
 		})
+	})
+}
+
+func TestSealedKeys_RemovalAfterTheCertificateExpired(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch, _, _ := newSealedPair(t)
+		redateCert(t, hq, branch, -18)
+		must(t, hq.Master().RemoveNode(t.Context(), "admin", branch.Identity().Node))
+		branch = servertest.Start(t, branch.Settings, servertest.WithEnv(branch.Env))
+		if servertest.PassTime(10 * time.Second); !datadir.Missing(branch.Settings.Path(keystore.File)) {
+			t.Error("the removed node still has its sealed keys")
+		}
+		servertest.WantCode(t, branch.Replica().Ready(), crm.CodeRemoved)
+
+		_, _, err := fleet.AuthorizeRenewal(t.Context(), hq.App(), fleet.Renewal{Node: auth.Identity{Node: 99}})
+		servertest.WantCode(t, err, crm.CodeNotFound) // an unknown node keeps its keys
 	})
 }
 

@@ -71,8 +71,12 @@ func readEnrollingNode(ctx context.Context, a *app.App, number crm.NodeID) (n en
 		if err != nil {
 			return err
 		}
-		if !found || n.Value(crm.NodeStatus).Str() == "removed" {
+		if !found {
 			return notMemberError(number)
+		}
+		if n.Value(crm.NodeStatus).Str() == "removed" {
+			const message = "the node was removed from the cluster; " + crm.ReplaceNodeAdvice
+			return &crm.Error{Code: crm.CodeRemoved, Item: fmt.Sprintf("node %d", number), Message: message}
 		}
 		n.version = r.Version(n.Record)
 		n.enrollment, err = enrollmentOf(n.Record, a.Now())
@@ -81,9 +85,11 @@ func readEnrollingNode(ctx context.Context, a *app.App, number crm.NodeID) (n en
 	return n, err
 }
 
+// notMemberError is not node_removed, which makes a node delete its keys. Masters that were restored from a backup that
+// predates the node may lack those keys.
 func notMemberError(n crm.NodeID) error {
-	const message = "the node is not a replica of this cluster, or was removed; " + crm.ReplaceNodeAdvice
-	return &crm.Error{Code: crm.CodeRemoved, Item: fmt.Sprintf("node %d", n), Message: message}
+	const message = "the node is not a replica of this cluster; " + crm.ReplaceNodeAdvice
+	return &crm.Error{Code: crm.CodeNotFound, Item: fmt.Sprintf("node %d", n), Message: message}
 }
 
 // replace returns the edit that stores e, unless the node's enrollment has changed since it was read.
@@ -104,8 +110,8 @@ type Renewal struct {
 
 // AuthorizeRenewal returns the time from which the lifetime of the new certificate counts. If the old one has expired,
 // that is the time of an admin's approval, so repeating an approved request gains nothing. Without an approval, it
-// records the request, alerts the admins and returns a code instead. The error has code node_removed unless the node is a
-// current replica, and guard_failed if another computer has asked as that node within the last hour.
+// records the request, alerts the admins and returns a code instead. The error has code node_removed or not_found unless
+// the node is a current replica, and guard_failed if another computer has asked as that node within the last hour.
 func AuthorizeRenewal(ctx context.Context, a *app.App, r Renewal) (from time.Time, code string, err error) {
 	number := crm.NodeID(r.Node.Node)
 	n, err := readEnrollingNode(ctx, a, number)

@@ -57,6 +57,8 @@ type Renewer struct {
 	Latest func() time.Time
 	// Upstreams returns the sync address to which a replica is connected, or "", and those of all its masters and relays.
 	Upstreams func() (current string, all []string)
+	// OnRemoved is called each time a master answers that the node was removed. It may be nil.
+	OnRemoved func() error
 
 	mu     sync.Mutex // held during a renewal
 	turn   atomic.Uint32
@@ -80,7 +82,7 @@ func (r *Renewer) Run(ctx context.Context) error {
 				r.Env.Logger.Warn("failed to renew the node certificate; will retry", "expires_at", r.Cert.ExpiresAt(), "error", err)
 			}
 			delay = min(max(2*delay, checkInterval), maxRetryDelay)
-			if wait = delay; err == nil || crm.CodeOf(err) == crm.CodeRemoved {
+			if wait = delay; err == nil || isNotMember(crm.CodeOf(err)) {
 				wait = answeredDelay
 			}
 		}
@@ -90,9 +92,9 @@ func (r *Renewer) Run(ctx context.Context) error {
 	}
 }
 
-// Renew obtains, saves and starts to use a new certificate. At a replica, the error has code node_removed if the node
-// is no longer a member, guard_failed if it waits for approval, and unavailable if no master provided a certificate that is
-// valid by this node's clock.
+// Renew obtains, saves and starts to use a new certificate. At a replica, the error has code node_removed or not_found
+// if the node is not a member, guard_failed if it waits for approval, and unavailable if no master provided a certificate
+// that is valid by this node's clock.
 func (r *Renewer) Renew(ctx context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -113,6 +115,8 @@ func (r *Renewer) Renew(ctx context.Context) error {
 	r.answer.Store(nil)
 	return errors.Join(os.RemoveAll(filepath.Join(r.Dir, secretFile)), r.Cert.Renew(der, r.CA, now))
 }
+
+func isNotMember(code crm.Code) bool { return code == crm.CodeRemoved || code == crm.CodeNotFound }
 
 func renewalError(code crm.Code, message string, cause error) error {
 	return &crm.Error{Code: code, Op: "renew certificate", Message: message, Err: cause}
@@ -139,6 +143,9 @@ func (r *Renewer) obtain(ctx context.Context) (certDER []byte, err error) {
 		}
 		if previous := r.answer.Swap(&answer); answer.Code != "" && (previous == nil || previous.Code != answer.Code) {
 			r.Env.Logger.Warn("the node certificate has expired; call head office and read out the code", "code", answer.Code)
+		}
+		if answer.Error == crm.CodeRemoved && r.OnRemoved != nil {
+			return nil, cmp.Or(r.OnRemoved(), answer.err())
 		}
 		return answer.Cert, answer.err()
 	}
@@ -203,7 +210,7 @@ func (r *Renewer) ask(ctx context.Context, addr string, secret []byte) (answer r
 	if err := json.NewDecoder(io.LimitReader(c, maxExchangeBytes)).Decode(&answer); err != nil {
 		return answer, err
 	}
-	if answer.Error != crm.CodeRemoved && answer.Error != crm.CodeGuard { // another master may do better
+	if !isNotMember(answer.Error) && answer.Error != crm.CodeGuard { // another master may do better
 		err = answer.err()
 	}
 	return answer, err
@@ -228,7 +235,7 @@ func (r *Renewer) Problem() *api.NodeProblem {
 	switch {
 	case answer.Code != "":
 		state, p.Remedy = "waiting", "Call head office, and ask an administrator to approve the code "+answer.Code+"."
-	case answer.Error == crm.CodeRemoved:
+	case isNotMember(answer.Error):
 		state, p.Remedy = "removed", "Head office has removed this node; "+crm.ReplaceNodeAdvice+"."
 	case answer.Error == crm.CodeGuard:
 		state, p.Remedy = "duplicate", "Tell head office that another computer has asked to reconnect as this node."
