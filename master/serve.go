@@ -59,6 +59,12 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	}
 }
 
+// CheckMember returns an error unless id is a current member of the cluster. It needs no leader.
+func (m *Master) CheckMember(id auth.Identity) error {
+	_, err := m.server.KeyTerritories(id)
+	return err
+}
+
 // serveKeys sends a node the field encryption keys that it is entitled to.
 func (m *Master) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
 	if m.cfg.SendKeys == nil {
@@ -78,7 +84,7 @@ func (m *Master) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) 
 	if m.cfg.ServeFleet == nil {
 		return
 	}
-	_, err := m.server.KeyTerritories(id)
+	err := m.CheckMember(id)
 	if err == nil {
 		err = m.cfg.ServeFleet(ctx, c, crm.NodeID(id.Node))
 	}

@@ -35,13 +35,14 @@ func openCertRenewal(n *Node) {
 }
 
 func newCertIssuer(n *Node, ca *auth.CA) *nodecert.Server {
-	return nodecert.NewIssuer(n.cert, ca, n.log(), func(ctx context.Context, r appfleet.Renewal) (time.Time, string, error) {
+	authorize := func(ctx context.Context, r appfleet.Renewal) (time.Time, string, error) {
 		if now := n.clock.State(); now.Estimated() && now.Latest().After(r.ExpiresAt) { // it may need an approval
 			const message = "the master is not sure of the date; correct its clock, or confirm it in the web app"
 			return time.Time{}, "", &crm.Error{Code: crm.CodeUnavailable, Message: message}
 		}
 		return appfleet.AuthorizeRenewal(ctx, n.app, r)
-	})
+	}
+	return nodecert.Issuer{Cert: n.cert, CA: ca, Env: n.env, Authorize: authorize, DiskKeys: n.keySync.diskKeysOf}.NewServer()
 }
 
 // newLockedRenewer returns the renewer of a replica whose data is locked. The masters send the disk key only to a node

@@ -28,12 +28,12 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
-	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 	"github.com/tradepost-crm/tradepost/server/integrity"
+	"github.com/tradepost-crm/tradepost/server/nodecert"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -84,16 +84,16 @@ func startStaleMaster(t *testing.T, master *servertest.Node) (addr string) {
 	must(t, errors.Join(err, keys.AddRoot()))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
+	diskKeys := func(auth.Identity) (*fieldcrypt.Ring, error) { return keys.Ring().DiskKeysOf(2), nil }
+	issuer := nodecert.Issuer{Cert: master.Cert(), CA: master.Master().CA(), Env: master.Env, DiskKeys: diskKeys}.NewServer()
 	var running sync.WaitGroup
 	running.Go(func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-			c := tls.Server(flow.Watch(c, 0), auth.ServerTLS(master.Cert(), master.CA(), master.Env.Now, auth.ALPNKeys))
-			err := new(peer.Server).Serve(context.Background(), c, peer.Caller{}, func(s *peer.Stream) error {
-				return keys.Serve(s, func(r *fieldcrypt.Ring) *fieldcrypt.Ring { return r.Restrict(2, nil) })
-			})
-			if err != nil {
+			c := tls.Server(flow.Watch(c, 0), auth.ServerTLS(master.Cert(), master.CA(), master.Env.Now, auth.ALPNRenewTunnel))
+			if err := c.HandshakeContext(t.Context()); err != nil {
 				t.Error(err)
 			}
+			issuer.Serve(t.Context(), c)
 		}
 	})
 	t.Cleanup(func() { must(t, l.Close()); running.Wait() })

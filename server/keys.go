@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -13,10 +14,12 @@ import (
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/diskcrypt"
+	"github.com/tradepost-crm/tradepost/server/nodecert"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -169,6 +172,44 @@ func (k *keySync) Run(ctx context.Context) error {
 			}
 		}
 	}
+}
+
+// diskKeysOf returns the disk keys of a current member. It runs on a master.
+func (k *keySync) diskKeysOf(id auth.Identity) (*fieldcrypt.Ring, error) {
+	if err := k.node.master.CheckMember(id); err != nil {
+		return nil, err
+	}
+	return k.node.keys.Ring().DiskKeysOf(crm.NodeID(id.Node)), nil
+}
+
+// RunDiskKeys asks the masters for the disk keys that a relay cannot provide, until ctx ends. It is separate from Run,
+// which must not wait for a relay that is offline.
+func (k *keySync) RunDiskKeys(ctx context.Context) error {
+	n := k.node
+	var retry backoff
+	for concurrency.Sleep(ctx, keyPollInterval) {
+		if !n.keys.Ring().LacksDiskKeys() || n.upstreamAddr() == "" || !retry.ready(n.env.Now()) {
+			continue
+		}
+		err := k.fetchDiskKeys(ctx)
+		if retry.record(err, n.env.Now()); err != nil {
+			n.log().Debug("failed to fetch the disk keys", "error", err)
+		}
+	}
+	return nil
+}
+
+func (k *keySync) fetchDiskKeys(ctx context.Context) error {
+	n := k.node
+	fetched, err := nodecert.FetchDiskKeys(ctx, n.env, n.upstreamAddr(), n.cert, n.ca)
+	if err != nil {
+		return err
+	}
+	err = n.keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.WithDiskKeys(fetched), nil })
+	if err == nil && n.keys.Ring().LacksDiskKeys() {
+		return errors.New("the master lacks a root key that the relay has")
+	}
+	return err
 }
 
 // rotateDiskKey replaces a replica's disk key if that is due, and seals the keys for the new one.

@@ -381,7 +381,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	loops = append(loops, n.scrubbers()...)
 	loops = append(loops, clockKeeper{n}.Run)
 	if n.replica != nil {
-		loops = append(loops, n.sealedKeys.Run)
+		loops = append(loops, n.sealedKeys.Run, n.keySync.RunDiskKeys)
 	}
 	if n.gossip != nil {
 		loops = append(loops, n.gossip.Run)

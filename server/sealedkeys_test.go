@@ -30,6 +30,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/server/keystore"
+	"github.com/tradepost-crm/tradepost/server/nodecert"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -314,23 +315,42 @@ func TestSealedKeys_BehindRelay(t *testing.T) {
 		awaitBranch(t, hq, branch)
 		restartWithoutSealing(t, relay)
 		must(t, unlockAs(t, relay, keyManager, sitePassword))
-		branch.Restart(t, func(_ *config.Settings, env *config.Env) {
-			dial := env.Dial
-			env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-				if addr == hq.Settings.Listen.Sync {
-					return nil, errors.New("no route to the master")
-				}
-				return dial(ctx, addr)
-			}
-		})
+		branch.Stop()
+		must(t, os.Remove(branch.Settings.Path(keystore.File))) // as if it had never reached a master
+		branch.Restart(t, reachingOnly(relay))
 		relay.Reconnect(t)
-		awaitSealed(t, branch, 0)
+		servertest.PassTime(2 * time.Minute)
 		must(t, revealNationalID(t, branch, contact))
-		branch.Disconnect(t)
-		branch.Restart(t)
-		key := requestUnlockKey(t, hq, sealedKeysOf(t, branch).LockID)
-		must(t, branch.Client.Keys().Unlock(t.Context(), api.UnlockRequest{UnlockKey: key}))
-		must(t, revealNationalID(t, branch, contact))
+		relay.Stop()
+		var used string
+		for range 2 {
+			branch.Restart(t)
+			key := requestUnlockKey(t, hq, sealedKeysOf(t, branch).LockID)
+			if key == used {
+				t.Error("the unlock key was not replaced")
+			}
+			must(t, branch.Client.Keys().Unlock(t.Context(), api.UnlockRequest{UnlockKey: key}))
+			must(t, revealNationalID(t, branch, contact))
+			used = key
+		}
+	})
+}
+
+func TestDiskKeys_NeedAValidCertificateOfAMember(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := servertest.NewPair(t)
+		ctx, addr, valid := t.Context(), hq.AddRelay(t).Settings.Listen.Sync, branch.Cert()
+		redateCert(t, hq, branch, -18)
+		expired, err := auth.LoadNodeCert(branch.Settings.Dir, hq.CA())
+		must(t, err)
+		_, err = nodecert.FetchDiskKeys(ctx, hq.Env, addr, valid, hq.CA())
+		must(t, err)
+		if _, err := nodecert.FetchDiskKeys(ctx, hq.Env, addr, expired, hq.CA()); err == nil {
+			t.Error("an expired certificate got the disk keys")
+		}
+		must(t, hq.Master().RemoveNode(ctx, "admin", branch.Identity().Node))
+		_, err = nodecert.FetchDiskKeys(ctx, hq.Env, addr, valid, hq.CA())
+		servertest.WantCode(t, err, crm.CodeRemoved)
 	})
 }
 

@@ -1,6 +1,10 @@
 package fieldcrypt
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
 
 // A node's disk encryption key is derived from a root, the node ID and a generation:
 //
@@ -28,6 +32,31 @@ func (r *Ring) DiskKey(n crm.NodeID, root RootID, generation uint32) (key [DiskK
 	}
 	k := prf(nodeSeed, "vault key", uint64(generation))
 	return [DiskKeySize]byte(k[:DiskKeySize]), true
+}
+
+// DiskKeysOf returns a ring that has only the disk keys of node n. r must be a master's ring.
+func (r *Ring) DiskKeysOf(n crm.NodeID) *Ring {
+	out := &Ring{}
+	for _, root := range r.Roots() {
+		out.roots = append(out.roots, &Root{ID: root.ID, ActiveFrom: root.ActiveFrom, StateVersion: root.StateVersion,
+			OnlyTerritories: root.OnlyTerritories, diskSeed: r.nodeDiskSeed(root, n)})
+	}
+	return out
+}
+
+// LacksDiskKeys reports whether a root that the masters have is without disk keys, as in a ring from a relay.
+func (r *Ring) LacksDiskKeys() bool {
+	return slices.ContainsFunc(r.Roots(), func(root *Root) bool { return root.diskSeed == nil && !root.Orphaned })
+}
+
+// WithDiskKeys returns r with the missing disk keys of its roots taken from another ring of the same node.
+func (r *Ring) WithDiskKeys(from *Ring) *Ring {
+	return r.mapRoots(func(root *Root) *Root {
+		if other := from.Root(root.ID); other != nil {
+			return root.withDiskSeed(other.diskSeed)
+		}
+		return root
+	})
 }
 
 func deriveDiskSeed(seed []byte) []byte {

@@ -239,12 +239,7 @@ func (r *Ring) Adopt(upstream *Ring) *Ring {
 			kept.roots = append(kept.roots, &orphan)
 		}
 	}
-	return upstream.Join(kept).mapRoots(func(root *Root) *Root {
-		if own := r.Root(root.ID); own != nil {
-			return root.withDiskSeed(own.diskSeed) // a relay cannot send it
-		}
-		return root
-	})
+	return upstream.Join(kept).WithDiskKeys(r) // a relay cannot send them
 }
 
 func (r *Ring) mapRoots(transform func(*Root) *Root) *Ring {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,12 +16,11 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
-	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
-	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/nodecert"
 )
 
 const (
@@ -53,8 +51,8 @@ func newDiskKey(ring *fieldcrypt.Ring, n crm.NodeID, generation uint32, now time
 	}
 }
 
-// WithKeysFromMasters fetches the keys of the node in s.Dir from each master in turn and calls use with
-// them, until use returns nil. A master that has been offline may not have the newest keys yet.
+// WithKeysFromMasters fetches the disk keys of the node in s.Dir through each configured master or relay in turn and calls
+// use with them, until use returns nil. A master that has been offline may not have the newest keys yet.
 func WithKeysFromMasters(ctx context.Context, s config.Settings, id datadir.Identity, env config.Env, use func(*fieldcrypt.Ring) error) error {
 	ca, err := auth.LoadCACert(s.Dir)
 	if err != nil {
@@ -66,22 +64,17 @@ func WithKeysFromMasters(ctx context.Context, s config.Settings, id datadir.Iden
 	}
 	var failures []string
 	for _, addr := range slices.Compact(slices.Concat(s.Masters, id.Masters)) {
-		keys, err := keyring.Open(keyring.Config{Now: env.Now})
-		if err != nil {
-			return err
-		}
-		clientTLS := auth.ClientTLS(cert, ca, env.Now, auth.ExpectMaster, auth.ALPNKeys)
-		err = peer.Exchange(ctx, env.Dial, addr, clientTLS, func(c *peer.Stream) error { return keys.Fetch(c) })
-		if err == nil && len(keys.Ring().Roots()) > 0 {
-			if err = use(keys.Ring()); err == nil {
+		ring, err := nodecert.FetchDiskKeys(ctx, env, addr, cert, ca)
+		if err == nil && len(ring.Roots()) > 0 {
+			if err = use(ring); err == nil {
 				return nil
 			}
 		}
 		switch {
 		case err == nil:
 			err = errors.New("the master has no keys; they are created when the cluster first starts, and after a restore they must be imported")
-		case errors.Is(err, io.ErrUnexpectedEOF):
-			err = errors.New("the master is reachable but sent no keys; if this node was removed, its data stays locked")
+		case crm.CodeOf(err) == crm.CodeRemoved:
+			err = errors.New("this node was removed, so its data stays locked")
 		}
 		failures = append(failures, fmt.Sprintf("%s: %v", addr, err))
 	}
@@ -240,7 +233,7 @@ func RotateKey(dir string, node crm.NodeID, ring *fieldcrypt.Ring, env config.En
 		previousKey, ok := ring.DiskKey(node, fieldcrypt.RootID(previousID.Root), previousID.Generation)
 		root := ring.ActiveGlobalRoot(ring.SelectionTime(env.Now()))
 		if !ok || root == nil || uint32(root.ID) == previousID.Root && !encDir.KeyDisclosed() {
-			return // no rotation is needed, or the keys came from a relay, which has no disk keys
+			return // no rotation is needed, or the disk keys have not arrived yet
 		}
 		var nextID fscrypt.KeyID
 		var key fscrypt.Key

@@ -194,7 +194,7 @@ func (s *Store) seal(ring *fieldcrypt.Ring, holders []identity.KeyHolder, dir *f
 }
 
 // nextUnlockKeySlot returns a slot without its file key, or nil. With an encrypted directory, one unlock key opens
-// both. Otherwise each file has a new one. Keys from a relay cannot derive any, so the previous one stays.
+// both. Otherwise each file has a new one. Until the disk keys arrive, the previous one stays.
 func (s *Store) nextUnlockKeySlot(ring *fieldcrypt.Ring, dir *fscrypt.Dir) (*unlockKeySlot, error) {
 	var id fscrypt.KeyID
 	if dir != nil {

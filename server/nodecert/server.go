@@ -15,24 +15,28 @@ import (
 	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/internal/peer"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // Limits of an exchange, whose client may be a removed or stolen node.
 const (
 	maxExchangeTime     = 5 * time.Minute
-	maxExchangeBytes    = 16 << 10 // in each direction
+	maxExchangeBytes    = 64 << 10 // in each direction; enough for the disk keys of about 500 roots
 	maxExchangesPerNode = 4        // at a time; this also ends a loop of relays
 	decisionTimeout     = 20 * time.Second
 )
 
-// A response is a master's answer. The request is the content of secretFile.
+// A response is a master's answer. The request for a renewal is the content of secretFile.
 type response struct {
 	Cert    []byte   `json:"cert,omitempty"` // DER; empty if Error is set
 	Error   crm.Code `json:"error,omitempty"`
 	Message string   `json:"message,omitempty"`
 	Code    string   `json:"code,omitempty"` // set while the request waits for approval
+
+	DiskKeys json.RawMessage `json:"disk_keys,omitempty"` // an encoded ring; only for auth.ALPNDiskKeys
 }
 
 func (r response) err() error {
@@ -89,34 +93,45 @@ func closeWhenDone(ctx context.Context, c *tls.Conn) (closeNow func()) {
 // An Authorizer is [fleet.AuthorizeRenewal] for one master.
 type Authorizer func(context.Context, fleet.Renewal) (from time.Time, code string, err error)
 
-// NewIssuer returns the Server of the master self.
-func NewIssuer(self *auth.NodeCert, ca *auth.CA, log *slog.Logger, authorize Authorizer) *Server {
-	return &Server{handle: issuer{self, ca, log, authorize}.handle, log: log, open: map[auth.Identity]int{}}
+// An Issuer is a master that gives replicas their certificates and disk keys.
+type Issuer struct {
+	Cert      *auth.NodeCert
+	CA        *auth.CA
+	Env       config.Env
+	Authorize Authorizer
+	// DiskKeys returns the disk keys of a node whose certificate is valid, or an error unless it is a member.
+	DiskKeys func(auth.Identity) (*fieldcrypt.Ring, error)
 }
 
-type issuer struct {
-	self      *auth.NodeCert
-	ca        *auth.CA
-	log       *slog.Logger
-	authorize Authorizer
+// NewServer returns the Server of the master.
+func (is Issuer) NewServer() *Server {
+	return &Server{handle: is.handle, log: is.Env.Logger, open: map[auth.Identity]int{}}
 }
 
-func (is issuer) handle(ctx context.Context, c *tls.Conn) error {
+func (is Issuer) handle(ctx context.Context, c *tls.Conn) (err error) {
 	if c.ConnectionState().NegotiatedProtocol == auth.ALPNRenewTunnel {
-		c = tls.Server(c, auth.RenewalTLS(is.self, is.ca.Cert, auth.ALPNRenew))
+		c = tls.Server(c, auth.ServerTLS(is.Cert, is.CA.Cert, is.Env.Now, auth.ALPNRenew, auth.ALPNDiskKeys))
+		if err := c.HandshakeContext(ctx); err != nil {
+			return err
+		}
 	}
-	secret := make([]byte, secretSize)
-	if _, err := io.ReadFull(c, secret); err != nil {
-		return err
+	var answer response
+	if state := c.ConnectionState(); state.NegotiatedProtocol == auth.ALPNDiskKeys {
+		answer, err = is.diskKeys(state)
+	} else {
+		secret := make([]byte, secretSize)
+		if _, err := io.ReadFull(c, secret); err != nil {
+			return err
+		}
+		answer, err = is.decide(ctx, state, secret)
 	}
-	answer, err := is.decide(ctx, c.ConnectionState(), secret)
 	if err != nil {
 		answer = response{Error: crm.CodeOf(err), Message: err.Error()}
 	}
 	return errors.Join(err, json.NewEncoder(c).Encode(answer))
 }
 
-func (is issuer) decide(ctx context.Context, state tls.ConnectionState, secret []byte) (response, error) {
+func (is Issuer) decide(ctx context.Context, state tls.ConnectionState, secret []byte) (response, error) {
 	ctx, cancel := context.WithTimeout(ctx, decisionTimeout)
 	defer cancel()
 	id, err := auth.PeerIdentity(state)
@@ -125,15 +140,15 @@ func (is issuer) decide(ctx context.Context, state tls.ConnectionState, secret [
 	}
 	old := state.PeerCertificates[0]
 	request := fmt.Sprintf("%x", sha256.Sum256(append(secret, old.Raw...)))
-	from, code, err := is.authorize(ctx, fleet.Renewal{Node: id, ExpiresAt: old.NotAfter, Request: request})
+	from, code, err := is.Authorize(ctx, fleet.Renewal{Node: id, ExpiresAt: old.NotAfter, Request: request})
 	if err != nil {
 		return response{}, err
 	}
 	if code != "" {
 		return response{Error: crm.CodeGuard, Code: code, Message: "the certificate has expired; ask head office to approve the code " + code}, nil
 	}
-	is.log.Info("renewing the certificate of a replica", "peer", id)
-	der, err := is.ca.Reissue(old, from, from)
+	is.Env.Logger.Info("renewing the certificate of a replica", "peer", id)
+	der, err := is.CA.Reissue(old, from, from)
 	return response{Cert: der}, err
 }
 
