@@ -117,6 +117,8 @@ func (n *Node) jobsConfig() bulk.Config {
 		WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
 	if n.master != nil {
 		c.Masters = n.master
+	} else {
+		c.Keys = n.sealedKeys.Store
 	}
 	return c
 }

@@ -393,6 +393,36 @@ func TestOfflineRestart_KeepsJobsAndDataAge(t *testing.T) {
 	})
 }
 
+func TestOfflineRestart_KeepsUploadsMadeWhileLocked(t *testing.T) {
+	for name, unlock := range map[string]func(*testing.T, *servertest.Node){
+		"password":  func(t *testing.T, n *servertest.Node) { must(t, unlockAs(t, n, keyManager, sitePassword)) },
+		"reconnect": func(t *testing.T, n *servertest.Node) { n.Reconnect(t) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			servertest.InVirtualTime(t, func(t *testing.T) {
+				_, branch, _, _ := newSealedPair(t)
+				restartWithoutSealing(t, branch)
+				var jobs []api.Job
+				for _, account := range []string{"Zanzibar Winery", "Timbuktu Books"} {
+					job, err := branch.Client.Imports().Upload(t.Context(), "a.csv", strings.NewReader("name,employees\n"+account+",77\n"))
+					must(t, err)
+					jobs = append(jobs, job)
+					restartWithoutSealing(t, branch)
+					servertest.WantNoLeaks(t, branch.Settings.Dir, account)
+				}
+				unlock(t, branch)
+				awaitSealed(t, branch, 1)
+				for _, job := range jobs {
+					_, err := branch.Client.Imports().Start(t.Context(), job.ID, api.ImportSpec{Entity: "account"}, false)
+					must(t, err)
+				}
+				servertest.PassTime(5 * time.Second)
+				branch.WantCount(t, "account", `employees == 77`, 2)
+			})
+		})
+	}
+}
+
 // A stalledNode commits nothing.
 type stalledNode struct{ app.Node }
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
-	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/internal/tpm"
 )
@@ -32,6 +31,7 @@ type file struct {
 	TPM       *tpm.Sealed         `json:"tpm,omitempty"`
 	Passwords []passwordSlot      `json:"passwords,omitempty"`
 	UnlockKey *unlockKeySlot      `json:"unlock_key,omitempty"`
+	JobKeys   jobKeys             `json:"job_keys,omitzero"`
 	Contents  []byte              `json:"contents"`
 }
 
@@ -49,9 +49,9 @@ type unlockKeySlot struct {
 }
 
 type contents struct {
-	Fields    keyring.Saved `json:"fields"`
-	Gossip    keyring.Saved `json:"gossip"`
-	Directory []byte        `json:"directory,omitempty"` // the key of the encrypted directory, if there is one
+	Fields    []byte `json:"fields"` // see [fieldcrypt.Ring.Encode]
+	Gossip    []byte `json:"gossip"`
+	Directory []byte `json:"directory,omitempty"` // the key of the encrypted directory, if there is one
 }
 
 func readFile(path string) (*file, error) {
@@ -74,8 +74,8 @@ func loginOf(user crm.RecordID, email string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(user.String()+crm.FoldCase(email))))
 }
 
-func privateKeyOf(key fscrypt.Key) (*ecdh.PrivateKey, error) {
-	seed := sha256.Sum256(append([]byte(purpose), key[:]...))
+func privateKeyOf(secret []byte) (*ecdh.PrivateKey, error) {
+	seed := sha256.Sum256(append([]byte(purpose), secret...))
 	return ecdh.X25519().NewPrivateKey(seed[:])
 }
 

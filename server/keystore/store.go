@@ -180,11 +180,14 @@ func (s *Store) seal(ring *fieldcrypt.Ring, holders []identity.KeyHolder, dir *f
 	if err != nil {
 		return nil, err
 	}
+	if f.JobKeys, err = s.nextJobKeys(ring); err != nil {
+		return nil, err
+	}
 	f.TPM, err = s.tpm.Seal(fileKey)
 	if s.tpmFailed.Store(err != nil && !errors.Is(err, fs.ErrNotExist)); s.tpmFailed.Load() {
 		s.env.Logger.Warn("failed to use the TPM; after an offline restart, a site manager must unlock the keys", "error", err)
 	}
-	c := contents{Fields: s.Fields.Save(), Gossip: s.Gossip.Save()}
+	c := contents{Fields: ring.Encode(), Gossip: s.Gossip.Ring().Encode()}
 	if dir != nil {
 		if c.Directory, err = dir.DirectoryKey(); err != nil {
 			return nil, err
@@ -212,7 +215,7 @@ func (s *Store) nextUnlockKeySlot(ring *fieldcrypt.Ring, dir *fscrypt.Dir) (*unl
 		}
 		return nil, nil
 	}
-	privateKey, err := privateKeyOf(key)
+	privateKey, err := privateKeyOf(key[:])
 	if err != nil {
 		return nil, err
 	}

@@ -98,7 +98,7 @@ func (s *Store) unlockWithKey(text string) error {
 	if err != nil {
 		return err
 	}
-	privateKey, err := privateKeyOf(key)
+	privateKey, err := privateKeyOf(key[:])
 	if err != nil {
 		return err
 	}

@@ -39,8 +39,8 @@ type Keeper struct {
 
 	upstreamDigest [sha256.Size]byte // of the last ring that an in-memory keyring received; guarded by mu
 
-	localKeys map[uint32][32]byte // file keys that were made while there was no ring, by ID; guarded by mu
-	localID   uint32              // of the one that this process made, or 0
+	temporaryID  uint32 // 0 until FileKey makes temporaryKey; guarded by mu
+	temporaryKey [32]byte
 }
 
 // Open returns a Keeper, loading the keyring from cfg.Path if that file exists.
@@ -144,32 +144,30 @@ func (k *Keeper) AddRoot(only ...crm.TerritoryID) error {
 }
 
 // FileKey returns the key with the given ID for this node's files, or the newest key if id is 0, along
-// with its ID. While the node has no keyring, it returns a random key that only [Keeper.Save] preserves.
+// with its ID. While the node has no keyring, it returns a random temporary key, which is only in memory.
 func (k *Keeper) FileKey(id uint32) (uint32, [32]byte, error) {
 	if root, key, ok := k.Ring().FileKey(fieldcrypt.RootID(id), k.Now()); ok {
 		return uint32(root), key, nil
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if id == 0 && k.localID == 0 {
+	if id == 0 && k.temporaryID == 0 {
 		var b [4 + 32]byte
 		rand.Read(b[:])
-		k.localID = max(1, binary.BigEndian.Uint32(b[:]))
-		k.addLocalKey(k.localID, [32]byte(b[4:]))
+		k.temporaryID, k.temporaryKey = max(1, binary.BigEndian.Uint32(b[:])), [32]byte(b[4:])
 	}
-	id = cmp.Or(id, k.localID)
-	if key, ok := k.localKeys[id]; ok {
-		return id, key, nil
+	if id == 0 || id == k.temporaryID {
+		return k.temporaryID, k.temporaryKey, nil
 	}
 	const message = "this node does not have the file's key: wait until the node is unlocked or online, or upload the file again"
 	return 0, [32]byte{}, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "open job file", Message: message}
 }
 
-func (k *Keeper) addLocalKey(id uint32, key [32]byte) {
-	if k.localKeys == nil {
-		k.localKeys = map[uint32][32]byte{}
-	}
-	k.localKeys[id] = key
+// TemporaryKey returns the temporary key that [Keeper.FileKey] has made. The ID is 0 if there is none.
+func (k *Keeper) TemporaryKey() (uint32, [32]byte) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.temporaryID, k.temporaryKey
 }
 
 // CheckCanEncrypt returns an error with code keys_missing if there is no active root.
