@@ -47,6 +47,7 @@ func (k *sealedKeys) open(n *Node) (err error) {
 		k.SetAudit(n.audit, n.env.Now)
 	}
 	n.keys, n.gossipKeys.keys = k.Fields, k.Gossip
+	k.Refresh = k.refresh
 	n.problems.add(k.problem)
 	return nil
 }
@@ -108,15 +109,6 @@ func (k *sealedKeys) purge(ctx context.Context) error {
 		return err
 	}
 	return &crm.Error{Code: keystore.CodeLocked, Op: "destroy keys", Message: "a site manager must unlock the keys first"}
-}
-
-// Unlock implements [httpapi.Unlocker]. It refuses a manager who was dismissed a moment ago.
-func (k *sealedKeys) Unlock(ctx context.Context, address string, in api.UnlockRequest) error {
-	if k.Locked() {
-		k.refresh(ctx)
-		defer k.refresh(ctx) // replaces the unlock key
-	}
-	return k.Store.Unlock(ctx, address, in)
 }
 
 func (k *sealedKeys) problem() *api.NodeProblem {

@@ -199,6 +199,31 @@ func TestSealedKeys_DiskAloneRevealsNothing(t *testing.T) {
 	})
 }
 
+func TestSealedKeys_ThrottledAttemptsCostLittle(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		_, branch, _, _ := newSealedPair(t)
+		restartWithoutSealing(t, branch)
+		onDisk, err := keystore.Open(branch.Settings, branch.Env)
+		must(t, err)
+		refreshes := 0
+		onDisk.Refresh = func(context.Context) { refreshes++ }
+		for i := range 40 {
+			in := api.UnlockRequest{Email: fmt.Sprint(i, "@example.com"), Password: "a guess"}
+			if i > 20 {
+				in = api.UnlockRequest{UnlockKey: "1"}
+			}
+			if onDisk.Unlock(t.Context(), "", in) == nil || branch.Client.Keys().Unlock(t.Context(), in) == nil {
+				t.Fatal("a guess unlocked the keys")
+			}
+		}
+		branch.Stop()
+		want := strings.Repeat("unauthorized ", 5) + strings.Repeat("too_many_attempts ", 5)
+		if got := unlockOutcomes(t, branch.Settings); got != strings.TrimSpace(want) || refreshes != 5 {
+			t.Errorf("audited %q and read the holders %d times, want %q and 5", got, refreshes, want)
+		}
+	})
+}
+
 func TestSealedKeys_FollowUsersErasuresAndRemoval(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch, manager, contact := newSealedPair(t)

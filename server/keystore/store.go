@@ -3,6 +3,7 @@
 package keystore
 
 import (
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -30,6 +31,9 @@ import (
 // A Store holds a replica's keyrings and their sealed copy. It is safe for concurrent use.
 type Store struct {
 	Fields, Gossip *keyring.Keeper
+	// Refresh calls Save with the current holders. Unlock calls it before each attempt that is within the rate
+	// limit, to refuse a manager who was just dismissed, and after a success, to replace the unlock key.
+	Refresh func(context.Context)
 
 	dir, path string
 	tpm       tpm.Device // "" if it is turned off
@@ -58,6 +62,7 @@ type version struct {
 // file, because the masters have the keys too.
 func Open(settings config.Settings, env config.Env) (s *Store, err error) {
 	s = &Store{dir: settings.Dir, path: settings.Path(File), env: env, throttle: auth.Throttle{Burst: 5, Every: 15 * time.Second}}
+	s.Refresh = func(context.Context) {}
 	if settings.TPM != config.TPMOff {
 		s.tpm = tpm.Device(settings.TPM)
 	}

@@ -37,25 +37,28 @@ func (s *Store) Unlock(ctx context.Context, address string, in api.UnlockRequest
 		return nil
 	}
 	allowed := func(key string) bool { return s.throttle.Take(key, s.env.Now()) == 0 }
-	// Requests over the limit are sampled, so that anonymous clients cannot fill the audit log.
-	record := func(method string, user crm.RecordID, email string) {
-		if !errors.Is(err, errTooManyAttempts) || allowed("audit") {
-			s.record(method+" from "+address, user, email, err)
-		}
-	}
+	method, email := "password", strings.TrimSpace(in.Email)
 	if in.UnlockKey != "" {
-		if err = errTooManyAttempts; allowed(identity.Subnet(address)) {
-			err = s.unlockWithKey(in.UnlockKey)
-		}
-		record("unlock key", crm.RecordID{}, "")
-		return err
+		method, email = "unlock key", ""
 	}
-	email := strings.TrimSpace(in.Email)
-	f, slot := s.findSlot(func(slot passwordSlot) bool { return slot.Login == loginOf(slot.User, email) })
-	if err = errTooManyAttempts; allowed(identity.Subnet(address)) && allowed(loginOf(crm.RecordID{}, email)) {
+	isUsers := func(slot passwordSlot) bool { return slot.Login == loginOf(slot.User, email) }
+	if !allowed(identity.Subnet(address)) || in.UnlockKey == "" && !allowed(loginOf(crm.RecordID{}, email)) {
+		if allowed("audit") { // only a sample, so that anonymous clients cannot fill the audit log
+			_, slot := s.findSlot(isUsers)
+			s.record(method+" from "+address, slot.User, email, errTooManyAttempts)
+		}
+		return errTooManyAttempts
+	}
+	s.Refresh(ctx)
+	f, slot := s.findSlot(isUsers)
+	if in.UnlockKey != "" {
+		err = s.unlockWithKey(in.UnlockKey)
+	} else {
 		err = s.unlockWithPassword(ctx, f, slot, in.Password)
 	}
-	record("password", slot.User, email)
+	if s.record(method+" from "+address, slot.User, email, err); err == nil {
+		s.Refresh(ctx)
+	}
 	return err
 }
 
