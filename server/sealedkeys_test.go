@@ -32,6 +32,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/keystore"
 	"github.com/tradepost-crm/tradepost/server/nodecert"
 	"github.com/tradepost-crm/tradepost/server/servertest"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
 const keyManager = "manager@example.com"
@@ -446,6 +447,31 @@ func TestOfflineRestart_KeepsUploadsMadeWhileLocked(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOfflineRestart_ReportsWaitForTheUnlock(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, func(_, password string) bool { return password == "secret" })
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch, _, _ := newSealedPair(t)
+		in := api.MailServerInput{MailServer: api.MailServer{Server: sink.Addr, From: "crm@example.com", User: "crm", Branches: true}}
+		in.Password = "secret"
+		_, err := hq.Client.Company().SetMailServer(t.Context(), in)
+		must(t, err)
+		report := branch.Create(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"})
+		branch.Create(t, "report_schedule", api.Fields{"report": report, "every": "day", "hour": 1,
+			"to": "ana@example.com", "format": "csv", "node": branch.Identity().Node})
+		branch.Sync(t, hq)
+		hq.Stop()
+		branch.Stop()
+		servertest.PassTime(25 * time.Hour)
+		branch.Restart(t)
+		servertest.PassTime(2 * time.Minute)
+		branch.WantCount(t, "report_schedule", `last_error == null && last_run == null`, 1)
+		must(t, unlockAs(t, branch, keyManager, sitePassword))
+		if servertest.PassTime(2 * time.Minute); sink.UnreadCount() != 1 {
+			t.Errorf("sent %d emails after the unlock, want 1", sink.UnreadCount())
+		}
+	})
 }
 
 // A stalledNode commits nothing.

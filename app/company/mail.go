@@ -214,6 +214,16 @@ func (m Mail) secret(f crm.FieldID) (string, error) {
 	return m.env.Keys.Ring().Decrypt(m.secrets.Entity, f, m.secrets.Value(f))
 }
 
+// Locked reports whether this node must unlock or fetch its keys before it can decrypt the mail server's secrets.
+func (m Mail) Locked() bool {
+	for f := range secretFields(new(api.MailSecrets)) {
+		if _, err := m.secret(f); err != nil {
+			return m.env.Keys.Ring().Empty()
+		}
+	}
+	return false
+}
+
 // Sender returns a client for the mail server. The error has mail.CodeUnavailable, or comes from saving a new refresh
 // token. Do not call it within a read.
 func (m Mail) Sender(ctx context.Context, a *app.App) (_ *mail.Sender, err error) {

@@ -235,8 +235,11 @@ func (s *Service) dueSchedules(ctx context.Context, now time.Time) (out []schedu
 }
 
 // SendDue sends the due reports whose sender is this node. lastFailure holds when each schedule last failed; a failed
-// schedule shows its error and is not retried for 15 minutes.
+// schedule shows its error and is not retried for 15 minutes. While the mail server's secrets are locked, reports wait.
 func (s *Service) SendDue(ctx context.Context, lastFailure map[crm.RecordID]time.Time) error {
+	if settings, err := company.ReadMail(ctx, s.app); err != nil || settings.Locked() {
+		return err
+	}
 	now := s.app.Now()
 	due, err := s.dueSchedules(ctx, now)
 	for _, sched := range due {
