@@ -315,6 +315,9 @@ func requireApprover(ops []crm.Op) error {
 
 func (a *App) auditEntry(c Caller, schema *crm.Schema, req crm.Request) audit.Entry {
 	e := audit.Entry{Time: a.cfg.Now(), Actor: c.Actor, Kind: KindEdit, Action: req.Intent, Route: string(c.Channel), Reason: Truncate(c.EditLabel)}
+	if strings.HasPrefix(req.Intent, crm.IntentRecoveryPrefix) {
+		e.Action = crm.IntentRecoveryCode // without the proof, so that a query by action finds it
+	}
 	for _, ref := range recordsOf(req.Ops) {
 		e.Records = append(e.Records, audit.Record{Entity: entityName(schema, ref.Entity), ID: ref.ID})
 	}

@@ -37,6 +37,8 @@ func IsImportIntent(intent string) bool {
 const (
 	IntentCredentialPrefix = "credential."
 	IntentCredentialReset  = IntentCredentialPrefix + "reset" // voids all earlier credentials
+	IntentRecoveryCode     = IntentCredentialPrefix + "recovery"
+	IntentRecoveryPrefix   = IntentRecoveryCode + "." // followed by a proof; see RecoveryCodeKey
 )
 
 // IntentInboundPrefix starts the intents of the edits for call events and form submissions. If the masters reject one that

@@ -1,7 +1,10 @@
 package crm
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"strconv"
+	"strings"
 )
 
 // EntityCredential is a user's sign-in credential.
@@ -28,9 +31,19 @@ const (
 )
 
 // IsCredentialCopy reports whether r is a copy of a credential. The masters maintain copies, and no op may
-// change one.
+// change one, except to use a recovery code.
 func IsCredentialCopy(r *Record) bool {
 	return r.Entity == EntityCredential && !r.Value(CredentialOriginal).IsNull()
+}
+
+// RecoveryCodeKey returns the [CredentialKey] of a recovery code. proof is a hash of the code, which the edit that uses
+// the code has in its intent. A node cannot compute the proof from the key, nor the code from the proof.
+func RecoveryCodeKey(proof string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(proof))) }
+
+// UsesRecoveryCode reports whether the credential is a recovery code, or a copy of one, whose proof is in the intent.
+func UsesRecoveryCode(intent string, credential *Record) bool {
+	proof, ok := strings.CutPrefix(intent, IntentRecoveryPrefix)
+	return ok && credential.Value(CredentialKind).Str() == "recovery" && credential.Value(CredentialKey).Str() == RecoveryCodeKey(proof)
 }
 
 // CredentialCopyID returns the id of a credential's copy in a credential territory.

@@ -263,7 +263,7 @@ func TestTOTP_OfflineRestart(t *testing.T) {
 
 		browser := newSiteBrowser(t, lisbon, "ana@example.com")
 		text := browser.signIn(http.StatusServiceUnavailable, nextCode(key))
-		if !strings.Contains(text, "keys_missing") || !strings.Contains(text, "recovery code if this is your own site") {
+		if !strings.Contains(text, "keys_missing") || !strings.Contains(text, "enter a recovery code") {
 			t.Errorf("got %s, want keys_missing with a hint", text)
 		}
 		browser.signIn(http.StatusCreated, recoveryCodes[0])
@@ -280,8 +280,8 @@ func TestTOTP_OfflineRestart(t *testing.T) {
 	})
 }
 
-// A branch that cannot change a user's credentials refuses their recovery codes and invitations, says where
-// they work, and leaves them valid.
+// A branch that cannot change a user's credentials refuses their invitations, says where they work, and leaves them
+// valid. It accepts each of their recovery codes once, even offline, but cannot delete one that it does not know.
 func TestSignIn_SingleUseSecretsAtOtherSites(t *testing.T) {
 	if testing.Short() {
 		t.Skip("end-to-end: hashes many passwords")
@@ -320,15 +320,45 @@ func TestSignIn_SingleUseSecretsAtOtherSites(t *testing.T) {
 				if text := accept(atBranch, http.StatusForbidden); !strings.Contains(text, "open the link "+c.want) {
 					t.Errorf("invitation: got %s, want %q", text, c.want)
 				}
-				for range 2 { // a refused code does not count as used
-					if text := atBranch.signIn(http.StatusForbidden, recoveryCodes[0]); !strings.Contains(text, "use the code "+c.want) {
-						t.Errorf("recovery code: got %s, want %q", text, c.want)
-					}
+				lisbon.Disconnect(t)
+				wantRecoveryCodesProtected(t, lisbon, "rui@example.com")
+				atBranch.signIn(http.StatusCreated, recoveryCodes[0])
+				for _, b := range []*siteBrowser{atBranch, atMaster} { // neither node knows of the other use
+					b.signIn(http.StatusCreated, recoveryCodes[1])
 				}
-				atMaster.signIn(http.StatusCreated, recoveryCodes[0])
+				lisbon.Restart(t)
+				newSiteBrowser(t, lisbon, "rui@example.com").signIn(http.StatusServiceUnavailable, recoveryCodes[0]) // taken for an app's code
+				lisbon.Reconnect(t)
+				awaitBranch(t, hq, lisbon)
+				hq.WantCount(t, "review", `kind in ["rejected", "parked"]`, 0)
+				atMaster.signIn(http.StatusUnauthorized, recoveryCodes[0])
+				atMaster.signIn(http.StatusCreated, recoveryCodes[2])
 				accept(atMaster, http.StatusCreated)
 			})
 		})
+	}
+}
+
+// wantRecoveryCodesProtected tries to delete each recovery code at a branch, with the stored hash as its proof.
+func wantRecoveryCodesProtected(t *testing.T, branch *servertest.Node, actor string) {
+	t.Helper()
+	var requests []crm.Request
+	_, err := branch.Backend().Read(t.Context(), crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+		for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityCredential)) {
+			if must(t, err); r.Value(crm.CredentialKind).Str() == "recovery" {
+				op := crm.Op{Kind: crm.OpDelete, Entity: r.Entity, Record: r.ID, BaseVersion: rd.Version(r)}
+				intent := crm.IntentRecoveryPrefix + r.Value(crm.CredentialKey).Str()
+				requests = append(requests, crm.Request{Actor: actor, Intent: intent, Ops: []crm.Op{op}})
+			}
+		}
+		return nil
+	})
+	if must(t, err); len(requests) == 0 {
+		t.Fatal("the branch has no recovery codes")
+	}
+	for _, req := range requests {
+		_, err := branch.Backend().Commit(t.Context(), req)
+		servertest.WantCode(t, err, crm.CodeForbidden)
 	}
 }
 

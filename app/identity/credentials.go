@@ -226,15 +226,17 @@ func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code st
 			return nil
 		}
 	}
+	proof := hashSecret(code)
 	for _, c := range usr.credentialsOfKind("recovery") {
-		if c.key == hashSecret(code) && a.advanceCounter(c.ID, 1) {
+		if c.key == crm.RecoveryCodeKey(proof) && a.advanceCounter(c.original, 1) {
 			consume := a.newCredentialChange(usr.Email, "recovery", usr)
+			consume.Intent = crm.IntentRecoveryPrefix + proof
 			consume.drop(c)
 			err := a.commit(ctx, consume)
-			if crm.CodeOf(err) == crm.CodeForbidden {
-				a.resetCounter(c.ID) // the code was not used
+			if err != nil {
+				a.resetCounter(c.original) // nobody has signed in with the code
 			}
-			return a.explainBranchLimit(err, usr, "code", "this branch cannot accept your recovery code, but it is still valid: use a passkey, or use the code")
+			return err
 		}
 	}
 	return refusal
@@ -271,7 +273,7 @@ func (a *Authenticator) AddTOTP(ctx context.Context, user crm.RecordID, secret, 
 	id := c.add(Credential{Kind: "totp", Name: name, encryptedSecret: crm.TextValue(string(totp))})
 	for range recoveryCodeCount {
 		text := rand.Text()[:20] // 100 bits
-		c.add(Credential{Kind: "recovery", key: hashSecret(text)})
+		c.add(Credential{Kind: "recovery", key: crm.RecoveryCodeKey(hashSecret(text))})
 		recoveryCodes = append(recoveryCodes, strings.Join([]string{text[:5], text[5:10], text[10:15], text[15:]}, "-"))
 	}
 	if err := a.commit(ctx, c); err != nil {

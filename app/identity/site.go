@@ -88,7 +88,7 @@ func (a *Authenticator) totpKey(c Credential) (auth.TOTP, error) {
 	key, err := a.cfg.Keys.Ring().Decrypt(crm.EntityCredential, crm.CredentialEncryptedSecret, c.encryptedSecret)
 	if crm.CodeOf(err) == fieldcrypt.CodeNoKeys {
 		const message = "this node cannot check authenticator app codes until a site manager unlocks it or it reconnects: " +
-			"use a passkey, sign in at another node, or enter a recovery code if this is your own site"
+			"use a passkey, sign in at another node, or enter a recovery code"
 		return "", &crm.Error{Code: fieldcrypt.CodeNoKeys, Item: "code", Message: message}
 	}
 	return auth.TOTP(key), err

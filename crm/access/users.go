@@ -98,6 +98,9 @@ func (u userEntity) grantsAccess(before, after *crm.Record) bool {
 }
 
 func (u userEntity) branchMaySetCredential(d *decide.Draft, credential *crm.Record) (bool, error) {
+	if credential.Deleted && crm.UsesRecoveryCode(d.Mutation().Intent, credential) {
+		return true, nil
+	}
 	id, _ := crm.ParseRecordID(credential.Value(crm.CredentialUser).Str()) // no user has the zero ID
 	user, err := d.Record(u.ID, id)
 	if user == nil || err != nil {

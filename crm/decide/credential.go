@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
@@ -40,6 +41,28 @@ func (d *decider) placeCredentials() error {
 	for _, user := range slices.Compact(p.users) {
 		if err := p.placeUser(user); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// deleteUsedRecoveryCode deletes the original and all copies of the recovery code that the mutation uses, if any.
+func deleteUsedRecoveryCode(d *decider) error {
+	proof, ok := strings.CutPrefix(d.m.Intent, crm.IntentRecoveryPrefix)
+	if !ok {
+		return nil
+	}
+	e := d.Schema().EntityByID(crm.EntityCredential)
+	for stored, err := range d.Having(e, e.FieldByID(crm.CredentialKey), crm.TextValue(crm.RecoveryCodeKey(proof))) {
+		if err != nil {
+			return err
+		}
+		r, err := d.record(e.ID, stored.ID)
+		if err != nil {
+			return err
+		}
+		if !r.Deleted && crm.UsesRecoveryCode(d.m.Intent, r) {
+			d.edit(r).Deleted = true
 		}
 	}
 	return nil

@@ -166,6 +166,9 @@ func (d *decider) run() error {
 	if err := d.erase(); err != nil {
 		return err
 	}
+	if err := deleteUsedRecoveryCode(d); err != nil {
+		return err
+	}
 	if err := logRevocations(d); err != nil {
 		return err
 	}

@@ -102,16 +102,16 @@ func (sc *systemOpCheck) isNodeAlert(op *crm.Op) bool {
 	return (kind == crm.KindAlert || kind == crm.KindNotice) && draft.Value(crm.ReviewNode).Equal(crm.IntegerValue(int64(sc.m.Node)))
 }
 
-// checkCredentialOp rejects any op on a copy of a credential. At a branch, it allows only creating and deleting
-// credentials, which package access authorizes based on the changed records. Other ops change nothing, because
-// all fields are immutable, but they could create a review item in the territory of another site's credential.
+// checkCredentialOp rejects any op on a copy of a credential, except the use of a recovery code.
+// At a branch, it allows only creating and deleting credentials, which package access authorizes based on the changed
+// records. Other ops change nothing, because all fields are immutable, but they could create a review item in the
+// territory of another site's credential.
 func (sc *systemOpCheck) checkCredentialOp(e *crm.Entity, op *crm.Op) error {
 	r, err := sc.record(e.ID, op.Record)
 	switch {
-	case r == nil:
+	case r == nil, op.Kind == crm.OpDelete && crm.UsesRecoveryCode(sc.m.Intent, r):
 	case crm.IsCredentialCopy(r):
-		return reject(crm.CodeForbidden, e.Name, "a user's sign-in methods can be changed, "+
-			"and a recovery code can be used, only at the user's own site or at a master")
+		return reject(crm.CodeForbidden, e.Name, "a user's sign-in methods can be changed only at the user's own site or at a master")
 	case op.Kind != crm.OpDelete && !sc.env.AtMaster:
 		return reject(crm.CodeForbidden, e.Name, "a sign-in method cannot be edited, and a removed one cannot be restored; add a new one")
 	}
