@@ -163,28 +163,36 @@ func reportSiteChanges(d *decide.Draft, restricted bool) error {
 			return err
 		}
 		was, now := users.Row(before), users.Row(user)
-		roles := func(r crm.Row) string { return cmp.Or(strings.Join(r.Value(field.Roles).Set(), ", "), "none") }
-		report := func(action, detail string) {
-			message := fmt.Sprintf("%s %s %s (%s)%s.", actor, action, now.Text(field.Email), now.Text(field.Site), detail)
-			d.AlertAdmins(crm.CodeUserChangedAtSite, user, message)
+		roles := strings.Join(now.Value(field.Roles).Set(), ", ")
+		subject := fmt.Sprintf("%s (%s)", now.Text(field.Email), now.Text(field.Site))
+		report := func(format string, args ...any) { // the web app translates each format as a whole
+			d.AlertAdmins(crm.CodeUserChangedAtSite, user, fmt.Sprintf(format, args...))
 		}
 		switch {
 		case after.Entity == crm.EntityCredential:
 			// The first invitation of a new colleague needs no second alert.
 			isFirst := crm.GenerationOf(user).Latest == "" && sameActor(actor, user.Value(crm.FieldCreatedBy).Str())
 			if !isFirst && !sameActor(actor, now.Text(field.Email)) {
-				report("reset the password of", "")
+				report("%s reset the password of %s.", actor, subject)
 			}
 		case before == nil:
-			if restricted || now.Has(field.Roles) {
-				report("added the user", " with the roles: "+roles(now))
+			if roles != "" {
+				report("%s added the user %s with the roles %s.", actor, subject, roles)
+			} else if restricted {
+				report("%s added the user %s without a role.", actor, subject)
 			}
 		default:
-			if roles(was) != roles(now) {
-				report("changed the roles of", " from "+roles(was)+" to "+roles(now))
+			switch oldRoles := strings.Join(was.Value(field.Roles).Set(), ", "); {
+			case oldRoles == roles:
+			case oldRoles == "":
+				report("%s gave the roles %s to %s.", actor, roles, subject)
+			case roles == "":
+				report("%s removed the roles %s from %s.", actor, oldRoles, subject)
+			default:
+				report("%s changed the roles of %s from %s to %s.", actor, subject, oldRoles, roles)
 			}
 			if isDeactivated(now) && !isDeactivated(was) {
-				report("deactivated", "")
+				report("%s deactivated the user %s.", actor, subject)
 			}
 		}
 	}

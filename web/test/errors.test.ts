@@ -63,3 +63,11 @@ test("every sales error that gives advice is translated", () => {
   expect(messages.length).toBeGreaterThan(20);
   expect(messages.filter((message) => !translate(message))).toEqual([]);
 });
+
+test("every alert about a site manager's change is translated", () => {
+  const formats = goSource("crm/access").match(/(?<=\breport\(")[^"]+/g) ?? [];
+  expect(formats.length).toBeGreaterThan(3);
+  for (const format of formats) {
+    expect(translate(format.replaceAll("%s", "ana@example.com (lisbon)")), format).toMatch(/^ana\S+ \(lisbon\) a /);
+  }
+});
