@@ -89,6 +89,10 @@ func TestAudit_Query(t *testing.T) {
 	if out = mustRun(t, nil, "audit", "export", "--dir", dir, "--since", since); strings.Count(out, "\n") != 8 || !strings.HasPrefix(out, `{"time":"`) {
 		t.Errorf("unexpected export:\n%s", out)
 	}
+	inTokyo := noon.UTC().Add((3 + 9) * time.Hour).Format(time.DateTime)
+	if got := mustRun(t, nil, "audit", "export", "--dir", dir, "--since", inTokyo, "--zone", "Asia/Tokyo"); got != out {
+		t.Errorf("--since in another zone: got\n%s\nwant\n%s", got, out)
+	}
 	if r := tradepost(t, nil, "", "audit", "query", "--dir", dir, "--since", "monday"); r.code != cli.ExitUsage {
 		t.Errorf("invalid --since: got exit %d, want a usage error\n%s", r.code, r.stderr)
 	}

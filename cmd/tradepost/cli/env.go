@@ -114,6 +114,7 @@ type Env struct {
 
 	otherTokens map[string]string // tokens for other nodes from the token file, by node URL
 	zone        *time.Location    // of Zone; nil if that is ""
+	timeFlags   []func() error    // see TimeFlag
 }
 
 // Root returns the top-level command with the global flags and no subcommands.
@@ -194,7 +195,11 @@ func (c *Env) resolveGlobals(cmd *cobra.Command) error {
 	if c.Timeout <= 0 {
 		return UsageError("--timeout", "must be positive, got %s", c.Timeout)
 	}
-	return c.resolveZone()
+	err := c.resolveZone()
+	for _, parse := range c.timeFlags {
+		err = cmp.Or(err, parse())
+	}
+	return err
 }
 
 // readToken reads the target's bearer token, and stores the file's tokens for other nodes in

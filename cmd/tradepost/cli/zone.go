@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 	"time"
+
+	"github.com/spf13/cobra"
 )
 
 // TimeZone returns the IANA name of the time zone to send to the node: that of --zone, or else this
@@ -36,6 +38,16 @@ func (c *Env) resolveZone() (err error) {
 		return UsageError("--zone", "%q is not a known time zone; use an IANA name such as Europe/Oslo", c.Zone)
 	}
 	return nil
+}
+
+// TimeFlag adds a flag with the syntax of [Env.ParseTime]. It is parsed before the command runs, once --zone is known.
+// usage is the start of a phrase, such as "only items before".
+func (c *Env) TimeFlag(cmd *cobra.Command, t *time.Time, name, usage string) {
+	text := cmd.Flags().String(name, "", usage+" this date, `time` or age, such as 2026-03-02 or 2h")
+	c.timeFlags = append(c.timeFlags, func() (err error) {
+		*t, err = c.ParseTime("--"+name, *text)
+		return err
+	})
 }
 
 // ParseTime parses the value of a flag: a date, a time, or a duration before now. A value without an offset is in the

@@ -68,11 +68,11 @@ func noteCoverage(c *cli.Env, logs []disclosure.LogCoverage) {
 
 // auditFlags holds the flags that filter audit log entries.
 type auditFlags struct {
-	q                    audit.Query
-	record, since, until string
+	q      audit.Query
+	record string
 }
 
-func (flags *auditFlags) register(cmd *cobra.Command) {
+func (flags *auditFlags) register(c *cli.Env, cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.Uint32Var((*uint32)(&flags.q.Node), "node", 0, "at a master, filter by the number of the node that logged the entry")
 	f.StringVar(&flags.q.Actor, "actor", "", "filter by user or service account")
@@ -80,8 +80,8 @@ func (flags *auditFlags) register(cmd *cobra.Command) {
 	f.StringVar(&flags.q.Entity, "entity", "", "filter by the entity in the request or, with --record, by the entity of that record")
 	f.StringVar(&flags.q.Action, "action", "", "filter by action, such as list, open, export or account.patch; an entity name matches every change to it")
 	f.StringVar(&flags.q.Outcome, "outcome", "", `filter by error code, such as forbidden; "any" matches every denied request`)
-	f.StringVar(&flags.since, "since", "", "include entries from this date or time, such as 2026-03-02 or 2026-03-02T15:04:05Z")
-	f.StringVar(&flags.until, "until", "", "include entries before this date or time")
+	c.TimeFlag(cmd, &flags.q.From, "since", "include entries from")
+	c.TimeFlag(cmd, &flags.q.To, "until", "include entries before")
 }
 
 func (flags *auditFlags) query() (audit.Query, error) {
@@ -89,20 +89,6 @@ func (flags *auditFlags) query() (audit.Query, error) {
 	if flags.record != "" {
 		if flags.q.Record, err = crm.ParseRecordID(flags.record); err != nil {
 			return flags.q, cli.UsageError("--record", "%v", err)
-		}
-	}
-	for _, t := range []struct {
-		flag, text string
-		dest       *time.Time
-	}{{"--since", flags.since, &flags.q.From}, {"--until", flags.until, &flags.q.To}} {
-		if t.text == "" {
-			continue
-		}
-		if *t.dest, err = time.ParseInLocation(time.DateOnly, t.text, time.Local); err != nil {
-			*t.dest, err = time.Parse(time.RFC3339, t.text)
-		}
-		if err != nil {
-			return flags.q, cli.UsageError(t.flag, "invalid date or time %q; use a format such as 2026-03-02 or 2026-03-02T15:04:05Z", t.text)
 		}
 	}
 	return flags.q, nil
@@ -128,7 +114,7 @@ entries: one written before the edit is made, and one for the request.`,
   tradepost audit query --outcome any`,
 	}
 	dir := addAuditDirFlag(c, cmd)
-	flags.register(cmd)
+	flags.register(c, cmd)
 	cmd.Flags().IntVar(&limit, "limit", 100, "maximum number of entries to show")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		q, err := flags.query()
@@ -159,7 +145,7 @@ entries: one written before the edit is made, and one for the request.`,
 				records = fmt.Sprintf("%d records", len(f.Records))
 			}
 			items = append(items, auditEntryOutput{f.Source.Node, f.Number, f.AppendLine(nil)})
-			g.Add(f.Source.Node, f.Number, f.Time.Local().Format(time.DateTime), f.Actor, f.Action, f.Entity, records, f.Outcome, f.Reason)
+			g.Add(f.Source.Node, f.Number, f.Time.In(c.Location()).Format(time.DateTime), f.Actor, f.Action, f.Entity, records, f.Outcome, f.Reason)
 		}
 		return c.Print(cli.NewListing(items), g.Render)
 	}
@@ -176,7 +162,7 @@ master, the entries of other nodes follow, with the additional member "node".`,
 		Example: `  tradepost audit export --since 2026-03-02 > march.jsonl`,
 	}
 	dir := addAuditDirFlag(c, cmd)
-	flags.register(cmd)
+	flags.register(c, cmd)
 	cmd.RunE = func(*cobra.Command, []string) error {
 		q, err := flags.query()
 		if err != nil {

@@ -31,7 +31,7 @@ that are dated after the removal. Use --until to choose another time.`,
 		Example: `  tradepost backup import /media/usb`,
 		Args:    cli.WantArgs("DIR"),
 	}
-	cmd.Flags().TimeVar(&until, "until", time.Time{}, []string{time.RFC3339}, "leave out later edits, as in 2027-03-01T18:00:00Z")
+	c.TimeFlag(cmd, &until, "until", "leave out edits after")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, err := c.Client()
 		if err != nil {

@@ -35,7 +35,7 @@ func reviewList(c *cli.Env) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&filter.Status, "status", "open", "filter by status: open, resolved, dismissed or all")
-	addReviewFilterFlags(cmd, &filter)
+	addReviewFilterFlags(c, cmd, &filter)
 	f.StringVar(&filter.Record, "record", "", "filter by the ID of the affected or a related record")
 	f.IntVar(&limit, "limit", limit, "maximum number of items to show")
 	cli.AddDetailedExitCodeFlag(cmd, &detailed, "any items match")
@@ -289,7 +289,7 @@ for confirmation, and prints the ID to pass to --undo.`,
 	cmd.Flags().StringVar(&req.Action, "action", "", "how to resolve the item: "+strings.Join(actions, ", "))
 	cmd.Flags().StringVar(&req.Record, "record", "", "ID of the record that the remedy changes or, in a bulk decision, to filter by")
 	cmd.Flags().StringVar(&req.Value, "value", "", "with use_other, the ID of the value to restore, from \"review show\"")
-	bulk.register(cmd)
+	bulk.register(c, cmd)
 	cli.CompleteFlagChoices(cmd, "action", actions...)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

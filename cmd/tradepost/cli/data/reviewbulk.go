@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,16 +14,16 @@ import (
 )
 
 // addReviewFilterFlags adds the filters that "review list" and "review resolve" share.
-func addReviewFilterFlags(cmd *cobra.Command, q *client.ReviewQuery) {
-	f, layouts := cmd.Flags(), []string{time.RFC3339, time.DateOnly}
+func addReviewFilterFlags(c *cli.Env, cmd *cobra.Command, q *client.ReviewQuery) {
+	f := cmd.Flags()
 	f.StringVar(&q.Kind, "kind", "", "filter by kind: conflict, collision, parked (an edit held for review), rejected, duplicate, alert or notice")
 	f.StringVar(&q.Entity, "entity", "", "filter by the entity of the affected record or, with --record, of that record")
 	f.StringVar(&q.Field, "field", "", "filter by the disputed field")
 	f.StringVar(&q.Site, "site", "", "filter by a site where one of the edits was made, or headoffice")
 	f.StringVar(&q.User, "user", "", "filter by the author of one of the edits: an email address, or me")
 	f.BoolVar(&q.Money, "money", false, "only items about amounts, prices, quantities, payment terms or sales documents")
-	f.TimeVar(&q.Since, "since", time.Time{}, layouts, "only items from this UTC date or RFC 3339 time on")
-	f.TimeVar(&q.Until, "until", time.Time{}, layouts, "only items before this UTC date or RFC 3339 time")
+	c.TimeFlag(cmd, &q.Since, "since", "only items from")
+	c.TimeFlag(cmd, &q.Until, "until", "only items before")
 	cli.CompleteFlagChoices(cmd, "kind", "conflict", "collision", "parked", "rejected", "duplicate", "alert", "notice")
 }
 
@@ -36,8 +35,8 @@ type bulkReviewFlags struct {
 	undo   string
 }
 
-func (b *bulkReviewFlags) register(cmd *cobra.Command) {
-	addReviewFilterFlags(cmd, &b.filter)
+func (b *bulkReviewFlags) register(c *cli.Env, cmd *cobra.Command) {
+	addReviewFilterFlags(c, cmd, &b.filter)
 	f := cmd.Flags()
 	f.StringVar(&b.choice.Use, "use", "", "resolve all matching items with the values of this `site`, or of headoffice")
 	f.BoolVar(&b.choice.Dismiss, "dismiss-all", false, "close all matching items without changing any record")

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -112,9 +111,7 @@ func webhookList(c *cli.Env) *cobra.Command {
 func webhookReplay(c *cli.Env) *cobra.Command {
 	var in api.WebhookReplay
 	cmd := namedWebhookCommand("replay", "Send failed deliveries and delayed retries now")
-	layouts := []string{time.RFC3339, time.DateOnly}
-	cmd.Flags().TimeVar(&in.Since, "since", time.Time{}, layouts,
-		"only deliveries that ended since this UTC date or RFC 3339 time")
+	c.TimeFlag(cmd, &in.Since, "since", "only deliveries that ended since")
 	cmd.Flags().BoolVar(&in.All, "all", false, "also send the deliveries that succeeded")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		out, err := cl.Webhooks().Replay(ctx, args[0], in)
