@@ -436,6 +436,7 @@ const (
 	Status               = "status"
 	StayedSeconds        = "stayed_seconds"
 	Step                 = "step"
+	Stolen               = "stolen"
 	Strengths            = "strengths"
 	Subject              = "subject"
 	Subtotal             = "subtotal"
