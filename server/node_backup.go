@@ -124,6 +124,9 @@ func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, err
 	if err := datadir.CopyIdentity(n.settings.Dir, dir); err != nil {
 		return backup.Snapshot{}, datadir.WrapDiskFull("back up", dir, err)
 	}
+	if err := recovery.SavePortalPasswords(n.settings, dir, n.log()); err != nil {
+		return backup.Snapshot{}, err
+	}
 	var files []blob.ID
 	content := master.BackupContent{
 		List: func(tx *store.Tx) (_ []blob.ID, err error) {

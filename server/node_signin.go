@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // openSignIn sets up authentication for users and for portal customers.
@@ -48,7 +49,7 @@ func (n *Node) openSignIn() error {
 		})
 	}
 	n.authenticator = identity.New(c)
-	customerSessions, err := auth.LoadSessions(n.settings.DataPath("portal"), n.settings.SignIn.IdleTimeout, n.settings.SignIn.MaxAge)
+	customerSessions, err := auth.LoadSessions(n.settings.DataPath(datadir.PortalDir), n.settings.SignIn.IdleTimeout, n.settings.SignIn.MaxAge)
 	if err != nil {
 		return err
 	}
@@ -56,7 +57,7 @@ func (n *Node) openSignIn() error {
 		Node:      c.Node,
 		Sessions:  customerSessions,
 		Passwords: n.env.Passwords,
-		Keys:      &auth.CustomerKeys{Dir: n.settings.DataPath("portal", "customers")},
+		Keys:      datadir.CustomerKeys(n.settings),
 		Registry:  n.registry,
 		Now:       n.env.Now,
 	})

@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
@@ -100,5 +102,57 @@ func TestRecoveryKey_Replacement(t *testing.T) {
 		_, manager := hq.AddUser(t, "manager", "hq")
 		_, err := manager.Keys().ReplaceRecoveryKey(t.Context())
 		servertest.WantCode(t, err, crm.CodeForbidden)
+	})
+}
+
+func TestRecoveryKey_RestoresPortalPasswords(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq := servertest.NewMaster(t, func(s *config.Settings, _ *config.Env) { s.Backup.Target = t.TempDir() })
+		ctx, s, browser := t.Context(), hq.Settings, newSiteBrowser(t, hq, "")
+		post := func(want int, path, format string, args ...any) {
+			t.Helper()
+			body := strings.NewReader(fmt.Sprintf(format, args...))
+			response, err := browser.http.Post(hq.Client.BaseURL+"/portal/api/v1/"+path, "application/json", body)
+			must(t, err)
+			if must(t, response.Body.Close()); response.StatusCode != want {
+				t.Fatalf("%s with %v: got %s, want %d", path, args, response.Status, want)
+			}
+		}
+		invite := func(contact string) string {
+			var invitation api.Invitation
+			must(t, hq.Client.Do(ctx, "POST", "/api/v1/contact/"+contact+"/invitation", api.Fields{}, &invitation))
+			_, link, _ := strings.Cut(invitation.Path, "=")
+			return link
+		}
+		ids := map[string]string{}
+		for _, name := range []string{"eva", "quarrington"} {
+			ids[name] = hq.Create(t, "contact", api.Fields{"last_name": name, "email": name + "@example.org"})
+			post(http.StatusCreated, "session", `{"link":%q}`, invite(ids[name]))
+			post(http.StatusNoContent, "password", `{"password":%q}`, firstStaffPassword)
+		}
+		link := invite(ids["eva"])
+		key, manifest := replaceRecoveryKey(t, hq)
+		_, err := hq.Client.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + ids["quarrington"]}, Reason: "asked"})
+		must(t, err)
+		servertest.PassTime(3 * time.Second)
+		hq.Stop()
+		must(t, os.RemoveAll(s.Dir))
+
+		target, err := backup.Open(s.Backup, nil)
+		must(t, err)
+		u, err := recovery.Unpack(ctx, target, manifest, []byte(key.Secret), t.TempDir(), servertest.Env())
+		must(t, err)
+		must(t, u.InstallIdentity(s.Dir))
+		for _, password := range []string{firstStaffPassword, secondStaffPassword} { // a restore in place keeps the newer one
+			_, err = u.Restore(ctx, s, servertest.Env())
+			must(t, err)
+			servertest.WantNoLeaks(t, s.Path(datadir.PortalDir), "quarrington")
+			hq = servertest.Start(t, s)
+			servertest.Eventually(t, hq.App().Ready)
+			post(http.StatusUnauthorized, "session", `{"link":%q}`, link)
+			post(http.StatusCreated, "session", `{"email":"eva@example.org","password":%q}`, password)
+			post(http.StatusNoContent, "password", `{"password":%q}`, secondStaffPassword)
+			hq.Stop()
+		}
 	})
 }

@@ -67,11 +67,25 @@ func (c *CustomerKeys) Update(id string, edit func(*CustomerKey) error) error {
 	if err != nil {
 		return err
 	}
+	return c.save(id, k)
+}
+
+func (c *CustomerKeys) save(id string, k CustomerKey) error {
 	data, err := json.Marshal(k)
 	if err != nil {
 		return err
 	}
 	return replaceFile(c.path(id), append(data, '\n'), secretMode)
+}
+
+// Add saves a customer's key, unless they have one.
+func (c *CustomerKeys) Add(id string, k CustomerKey) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, err := os.Stat(c.path(id)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return c.save(id, k)
 }
 
 // Delete removes a customer's key, if there is one.

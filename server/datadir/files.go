@@ -8,6 +8,7 @@ import (
 	"runtime"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
@@ -100,3 +101,11 @@ func RemoveIfExists(path string) error {
 
 // ClockFile holds the last time that the node knew.
 const ClockFile = "clock.json"
+
+// PortalDir holds the sessions and credentials of portal customers.
+const PortalDir = "portal"
+
+// CustomerKeys returns the credentials of the node's portal customers.
+func CustomerKeys(s config.Settings) *auth.CustomerKeys {
+	return &auth.CustomerKeys{Dir: s.DataPath(PortalDir, "customers")}
+}

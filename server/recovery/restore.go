@@ -78,7 +78,7 @@ func restore(ctx context.Context, s config.Settings, backupPath string, u *Unpac
 		if auditErr := u.restoreAudit(s, id.Node); auditErr != nil { // a damaged log must not prevent the restore
 			swap.AuditError = auditErr.Error()
 		}
-		err = importKeys(s.Dir, s.Path(datadir.StagingDir, "master.db"), u.Keys)
+		err = errors.Join(importKeys(s.Dir, s.Path(datadir.StagingDir, "master.db"), u.Keys), u.restorePortalPasswords(s))
 	}
 	if err != nil {
 		return datadir.Restored{}, errors.Join(err, os.RemoveAll(s.Path(datadir.StagingDir)))

@@ -126,7 +126,7 @@ func (u *UnpackedBackup) VerifyFiles(ctx context.Context) error {
 	return verifyFiles(ctx, u.Snapshot, u.openFile, u.missingFiles)
 }
 
-// Restore is like the function [Restore], with the backup's database, files, keys and audit entries.
+// Restore is like the function [Restore], with the backup's database, files, keys, portal passwords and audit entries.
 func (u *UnpackedBackup) Restore(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
 	return restore(ctx, s, u.Snapshot, u, env)
 }
