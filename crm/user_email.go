@@ -32,3 +32,14 @@ func CurrentEmail(v View, address string) (string, error) {
 	}
 	return found[0], nil
 }
+
+// FormerEmailsWith returns a user's former addresses with old added. ok is false if old is the present address, or if
+// the list is full, which must not prevent a change of address.
+func FormerEmailsWith(e *Entity, user *Record, old string) (_ Input, ok bool) {
+	former := e.Field(field.FormerEmails)
+	if former == nil || FoldCase(old) == FoldCase(e.Row(user).Text(field.Email)) {
+		return Input{}, false
+	}
+	addresses := ChoicesValue(append([]string{FoldCase(old)}, user.Value(former.ID).Set()...)...)
+	return Input{Field: former.ID, Value: addresses}, former.Check(addresses) == nil
+}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -291,4 +293,127 @@ func TestRestore_RevocationSeenByOneNode(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRestore_KeepsChangedEmailAddresses(t *testing.T) {
+	inStaffedSite(t, func(s *staffedSite) {
+		rename := func(name, to string) { s.hq.Patch(s, "user", s.ids[name], api.Fields{"email": to + "@example.com"}) }
+		for _, name := range []string{"ana", "rui", "eva", "left", "blocked"} {
+			s.add(name, nil)
+		}
+		snapshot := s.hq.SaveSnapshot(s)
+		s.offline(s.addLead)
+		rename("mia", "typo")
+		rename("mia", "maria")
+		rename("ana", "reis")
+		rename("rui", "ana")
+		rename("left", "private")
+		s.remove("user", s.ids["left"])
+		rename("eva", "left")
+		rename("blocked", "taken")
+		s.lisbon.Sync(s, s.hq)
+		s.addLead(s.signIn(s.lisbon, "maria", firstStaffPassword))
+		s.lisbon.Sync(s, s.hq)
+		if all := strings.Join(s.statements(), "\n"); strings.Contains(all, "private@") {
+			s.Errorf("a statement has the address of a deleted user:\n%s", all)
+		}
+		s.lisbon.Disconnect(s)
+		s.loseMaster(snapshot)
+		s.add("taken", nil)
+		s.lisbon.Reconnect(s)
+		s.awaitSwitch(s.lisbon)
+		for name, address := range map[string]string{"mia": "maria", "ana": "reis", "rui": "ana", "eva": "left", "taken": "taken"} {
+			s.hq.WantColumn(s, "user", `email == "`+address+`@example.com"`, "name", name)
+			s.wantSignIn(address, firstStaffPassword, true, s.hq, s.lisbon)
+		}
+		for _, address := range []string{"mia", "typo", "blocked"} {
+			s.wantSignIn(address, firstStaffPassword, false, s.hq, s.lisbon)
+		}
+		s.hq.WantCount(s, "lead", "", 2) // resent under the old and the new address
+	})
+}
+
+func TestRestore_KeepsIntegrationsRemoved(t *testing.T) {
+	text := crm.TextValue
+	secret, settings := text("hunter2"), text(`{"host":"internal.example"}`)
+	webhook := func(name string) queue.Values {
+		return queue.Values{crm.WebhookName: text(name), crm.WebhookURL: text("https://internal.example"), crm.WebhookSecret: secret}
+	}
+	plugin := func(name string) queue.Values {
+		return queue.Values{crm.PluginName: text(name), crm.PluginManifest: text(`{"name":"` + name + `"}`),
+			crm.PluginHash: text(strings.Repeat("a", 64)), crm.PluginSize: crm.IntegerValue(1), crm.PluginEnabled: crm.BoolValue(true)}
+	}
+	provider := queue.Values{crm.MailProviderSettings: settings, crm.MailProviderSecret: secret}
+	noProvider := queue.Values{crm.MailProviderSettings: {}, crm.MailProviderSecret: {}}
+	cases := []struct {
+		entity crm.EntityID
+		edits  []queue.Values // the first is in the backup; nil deletes the record
+	}{
+		{crm.EntityWebhook, []queue.Values{webhook("a"), {crm.WebhookSecret: {}}, nil}},
+		{crm.EntityWebhook, []queue.Values{webhook("b"), {crm.WebhookDisabled: text("off")}}},
+		{crm.EntityWebhook, []queue.Values{webhook("c"), {crm.WebhookDisabled: text("off")}, {crm.WebhookDisabled: {}}}},
+		{crm.EntityPlugin, []queue.Values{plugin("a"), nil}},
+		{crm.EntityPlugin, []queue.Values{plugin("b"), {crm.PluginEnabled: crm.BoolValue(false)}}},
+		{crm.EntityMailbox, []queue.Values{{crm.MailboxAddress: text("a@example.com"), crm.MailboxSettings: settings}, nil}},
+		{crm.EntityMailboxState, []queue.Values{{crm.MailboxSecret: secret}, {crm.MailboxSecret: {}}, nil}},
+		{crm.EntityPhoneLine, []queue.Values{{crm.PhoneLineName: text("a"), crm.PhoneLineSettings: settings}, nil}},
+		{crm.EntityMailProvider, []queue.Values{provider, noProvider}},
+		{crm.EntityMailProvider, []queue.Values{provider, noProvider, provider}},
+		{crm.EntityMirror, []queue.Values{{crm.MirrorSettings: settings, crm.MirrorPassword: secret}, {crm.MirrorSettings: {}, crm.MirrorPassword: {}}}},
+	}
+	inStaffedSite(t, func(s *staffedSite) {
+		servertest.Eventually(s, s.hq.Keys().CheckCanEncrypt)
+		system := func() *app.Call {
+			return &app.Call{App: s.hq.App(), Caller: app.Caller{Actor: app.ClusterActor, Channel: app.System}, Consistency: app.Local}
+		}
+		var ids []crm.RecordID
+		edit := func(i int, v queue.Values) {
+			must(s.T, queue.Edit(s.Context(), system(), "test", func(rd *store.Reader, req *crm.Request) error {
+				r, err := rd.Record(cases[i].entity, ids[i])
+				switch {
+				case r == nil:
+					req.Ops = append(req.Ops, v.Op(crm.OpCreate, cases[i].entity, ids[i]))
+				case v == nil:
+					queue.Delete(rd, req, r)
+				default:
+					queue.Update(rd, req, r, v)
+				}
+				return err
+			}))
+		}
+		for i, c := range cases {
+			ids = append(ids, s.hq.App().NewID())
+			edit(i, c.edits[0])
+		}
+		snapshot := s.hq.SaveSnapshot(s)
+		for i, c := range cases {
+			for _, v := range c.edits[1:] {
+				edit(i, v)
+			}
+		}
+		s.lisbon.Sync(s, s.hq)
+		if all := strings.Join(s.statements(), "\n"); strings.Contains(all, "internal.example") {
+			s.Errorf("a statement has a setting that only the masters may hold:\n%s", all)
+		}
+		s.loseMaster(snapshot)
+		s.awaitSwitch(s.lisbon)
+		must(s.T, queue.Read(s.Context(), system(), func(rd *store.Reader) error {
+			for i, c := range cases {
+				r, err := rd.Record(c.entity, ids[i])
+				if must(s.T, err); r.Deleted != (c.edits[len(c.edits)-1] == nil) {
+					s.Errorf("case %d: deleted is %t", i, r.Deleted)
+				}
+				want := queue.Values{}
+				for _, v := range c.edits {
+					maps.Copy(want, v)
+				}
+				for f, v := range want {
+					if got := r.Value(f); !got.Equal(v) && (got.IsNull() || !v.Equal(secret)) {
+						s.Errorf("case %d: field %d is %v, want %v", i, f, got, v)
+					}
+				}
+			}
+			return nil
+		}))
+	})
 }

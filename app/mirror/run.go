@@ -103,7 +103,8 @@ func (s *Service) supervise(ctx context.Context, c *app.Call, cfg settings) {
 	working.Go(func() { w.run(ctx) })
 	for s.wait(ctx) {
 		current, err := readSettings(ctx, c)
-		if err != nil || current.edits != cfg.edits || current.denied != cfg.denied || current.unconfirmed != cfg.unconfirmed {
+		changed := current.edits != cfg.edits || current.URL == "" // a removal that is repeated after a restore is not counted
+		if err != nil || changed || current.denied != cfg.denied || current.unconfirmed != cfg.unconfirmed {
 			return
 		}
 		if err := publish(ctx, c, current, w.report()); err != nil && ctx.Err() == nil && crm.CodeOf(err) != crm.CodeGuard {

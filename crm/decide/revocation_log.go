@@ -50,8 +50,8 @@ func (l *revocationLog) lift(e *crm.Entity, before, after *crm.Record) error {
 	}
 	known, err := revocation.About(l.View, after.ID)
 	for _, v := range known {
-		if v.Entity == e.ID && v.Forbids(e, after) {
-			err = cmp.Or(err, l.save(v.Allowing(after)))
+		if v.Entity == e.ID && (v.Forbids(e, after) || after.Deleted && v.ChangesEmail(e)) {
+			err = cmp.Or(err, l.save(v.Allowing(e, after)))
 		}
 	}
 	return err
@@ -60,7 +60,8 @@ func (l *revocationLog) lift(e *crm.Entity, before, after *crm.Record) error {
 func (l *revocationLog) add(before, after *crm.Record) error {
 	made := revocation.Between(l.Schema(), before, after)
 	if len(made) > 0 && l.isReplacedAuthenticator(after) {
-		// A restore loses the new authenticator app, and the password alone must not sign the user in.
+		// A restore loses the new authenticator app, and the password alone must not sign the user in. deleteAgain
+		// removes the passwords in the backup; these statements remove one that a branch resends.
 		credentials, err := l.credentialsOf(after.Value(crm.CredentialUser).Str())
 		if err != nil {
 			return err

@@ -23,8 +23,10 @@ func reapplyRevocations(d *decider) error {
 		}
 		list = append(list, v)
 	}
-	stage := func(v revocation.Revocation) int { // other permissions depend on the wildcard, and tombstones do not change
-		return slices.Index([]bool{v.Object == crm.EveryEntity, v.Field != 0, true}, true)
+	// Other permissions depend on the wildcard, tombstones do not change, and a deletion frees an email address.
+	stage := func(v revocation.Revocation) int {
+		isEmail := v.ChangesEmail(d.Schema().EntityByID(v.Entity))
+		return slices.Index([]bool{v.Object == crm.EveryEntity, v.Field != 0 && !isEmail, !isEmail, true}, true)
 	}
 	slices.SortStableFunc(list, func(a, b revocation.Revocation) int {
 		return cmp.Or(cmp.Compare(stage(a), stage(b)), cmp.Compare(a.Rev, b.Rev))
@@ -53,7 +55,7 @@ func (l *revocationLog) reapply(v revocation.Revocation) error {
 	case err != nil:
 		return err
 	case superseded:
-		return l.save(v.Allowing(r))
+		return l.save(v.Allowing(l.Schema().EntityByID(r.Entity), r))
 	}
 	return cmp.Or(l.enforce(v, r), l.save(v))
 }
@@ -150,6 +152,9 @@ func (l *revocationLog) enforce(v revocation.Revocation, r *crm.Record) error {
 	}
 	f, old := e.FieldByID(v.Field), *cmp.Or(r.Cell(v.Field), &crm.Cell{})
 	value, _ := v.Narrow(e, r)
+	if v.ChangesEmail(e) {
+		return l.changeEmailAgain(e, r, value)
+	}
 	l.setDerived(r, f.ID, value)
 	for i, element := range value.Set() { // the stamp of a site's territory says since when the site holds it
 		if j := slices.Index(old.Value.Set(), element); j >= 0 {
@@ -159,6 +164,8 @@ func (l *revocationLog) enforce(v revocation.Revocation, r *crm.Record) error {
 	switch {
 	case f.Name == field.Active:
 		l.report(r, "deactivated")
+	case e.Secret: // an integration
+		l.report(r, "disabled")
 	case f.Kind == crm.Choices && v.Element != "":
 		l.report(r, fmt.Sprintf("%s changed (%s)", f.Label, v.Element))
 	default:
@@ -166,6 +173,28 @@ func (l *revocationLog) enforce(v revocation.Revocation, r *crm.Record) error {
 	}
 	if e.Name == "user" && f.Name == field.Site && crm.GenerationOf(r).SetAtBranch { // see outgrowsBranch
 		return l.signOutAgain(r, true, true)
+	}
+	return nil
+}
+
+// changeEmailAgain deactivates the user if another has the new address, because the old one must not sign in.
+func (l *revocationLog) changeEmailAgain(e *crm.Entity, user *crm.Record, address crm.Value) error {
+	f := e.Field(field.Email)
+	for other, err := range (&Draft{l.decider}).HavingNow(e, f, address) {
+		if err != nil {
+			return err
+		}
+		if other.ID != user.ID && !other.Deleted && f.EqualityKey(other.Value(f.ID)) == f.EqualityKey(address) {
+			l.setDerived(user, e.Field(field.Active).ID, crm.BoolValue(false))
+			l.report(user, "deactivated, because another user has their new address "+address.Str())
+			return nil
+		}
+	}
+	l.report(user, "email changed to "+address.Str())
+	old := user.Value(f.ID).Str()
+	l.setDerived(user, f.ID, address)
+	if former, ok := crm.FormerEmailsWith(e, user, old); ok {
+		l.setDerived(user, former.Field, former.Value)
 	}
 	return nil
 }
@@ -203,6 +232,13 @@ func (l *revocationLog) deleteAgain(v revocation.Revocation, r *crm.Record) erro
 			return nil
 		}
 	}
+	if e := l.Schema().EntityByID(r.Entity); e.Secret {
+		for _, f := range e.Fields {
+			if f.Kind == crm.Encrypted { // a tombstone keeps its values
+				l.setDerived(r, f.ID, crm.Value{})
+			}
+		}
+	}
 	r.Deleted = true
 	l.report(r, "deleted")
 	return nil
@@ -238,12 +274,15 @@ func (l *revocationLog) signOutAgain(user *crm.Record, atMaster, isReset bool) e
 func (l *revocationLog) report(r *crm.Record, what string) {
 	e := l.Schema().EntityByID(r.Entity)
 	name := r.ID.String() // no erasure would find a customer's name in the alert
-	if e.Name == "user" {
+	switch {
+	case e.Name == "user":
 		name = e.Row(r).Text(field.Email)
-	} else if e.System {
+	case e.Secret && !e.Field(e.Title[0]).Unique: // its title is not a name
+		name = ""
+	case e.System:
 		name = e.TitleOf(r)
 	}
-	l.enforced = append(l.enforced, fmt.Sprintf("%s %s: %s", e.Label, name, what))
+	l.enforced = append(l.enforced, strings.TrimSpace(e.Label+" "+name)+": "+what)
 }
 
 func (l *revocationLog) alert() {

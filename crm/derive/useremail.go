@@ -14,14 +14,8 @@ func recordFormerEmails(d *decide.Draft) error {
 		if e.name() != "user" || was == nil || was.Deleted || now.Deleted {
 			continue
 		}
-		email, former := e.Field(field.Email), e.Field(field.FormerEmails)
-		if email == nil || former == nil {
-			continue
-		}
-		old := crm.FoldCase(was.Value(email.ID).Str())
-		addresses := crm.ChoicesValue(append([]string{old}, now.Value(former.ID).Set()...)...)
-		if old != crm.FoldCase(now.Value(email.ID).Str()) && former.Check(addresses) == nil { // a full list must not block the change
-			d.Set(now, former.ID, addresses)
+		if former, ok := crm.FormerEmailsWith(e.Entity, now, e.Row(was).Text(field.Email)); ok {
+			d.Set(now, former.Field, former.Value)
 		}
 	}
 	return nil

@@ -32,7 +32,7 @@ type Revocation struct {
 	Branch   crm.NodeID `json:"branch,omitempty"` // the node that made the edit; 0: a master
 
 	Value  json.RawMessage `json:"value,omitempty"`  // the widest value that the field may have, in its API form
-	Lifted bool            `json:"lifted,omitempty"` // for a term without a Value: it no longer applies
+	Lifted bool            `json:"lifted,omitempty"` // it no longer applies
 
 	Address crm.RecordID `json:"address,omitzero"` // of a deleted user; see AddressID
 	Role    string       `json:"role,omitempty"`   // of a permission, which the backup may lack

@@ -22,6 +22,7 @@ var tracked = map[string]struct {
 	"user": {true, []rule{
 		{field: field.Active, narrows: becomes(crm.BoolValue(false))},
 		{field: field.Site, narrows: differs},
+		{field: field.Email, narrows: differs},
 		{field: field.Roles}, {field: field.SigninSites}, {field: field.Team}, {field: field.Successor},
 	}},
 	"credential": {true, nil},
@@ -52,10 +53,21 @@ var tracked = map[string]struct {
 	"break_glass": {false, []rule{{field: field.Until, narrows: isEarlier}}},
 	"share":       {true, []rule{{field: field.Edit, narrows: turnsOff}}},
 	"contact":     {false, []rule{{field: field.Portal, narrows: turnsOff}}},
+
+	// Integrations. Every branch can read a statement, so no rule may put an address or a secret in one.
+	"webhook":        {true, []rule{{field: field.Disabled, narrows: isSet}}},
+	"plugin":         {true, []rule{{field: field.Enabled, narrows: turnsOff}}},
+	"mailbox":        {true, nil},
+	"mailbox_state":  {true, nil},
+	"phone_line":     {true, nil},
+	"mail_provider":  {false, []rule{{field: field.Settings, narrows: isCleared}, {field: field.Secret, narrows: isCleared}}},
+	"mirror_setting": {false, []rule{{field: field.Settings, narrows: isCleared}, {field: field.Password, narrows: isCleared}}},
 }
 
 func differs(from, to crm.Value) bool   { return !from.Equal(to) }
 func turnsOff(from, to crm.Value) bool  { return from.Bool() && !to.Bool() }
+func isSet(from, to crm.Value) bool     { return from.IsNull() && !to.IsNull() }
+func isCleared(from, to crm.Value) bool { return isSet(to, from) }
 func isEarlier(from, to crm.Value) bool { return to.Time().Before(from.Time()) }
 
 func becomes(v crm.Value) func(from, to crm.Value) bool {
@@ -192,9 +204,20 @@ func (v Revocation) Forbids(e *crm.Entity, r *crm.Record) bool {
 	return changed || v.Field == 0
 }
 
-// Allowing returns v, lifted as far as r requires.
-func (v Revocation) Allowing(r *crm.Record) Revocation {
-	if v.Lifted = v.Value == nil; !v.Lifted {
+// ChangesEmail reports whether v, a revocation about a record of e, replaces the address with which a user signs in.
+func (v Revocation) ChangesEmail(e *crm.Entity) bool {
+	return e != nil && e.Name == "user" && v.Field == e.Field(field.Email).ID
+}
+
+// Allowing returns v, lifted as far as r requires. It keeps no value of a record that is deleted, or whose entity e only
+// the masters hold.
+func (v Revocation) Allowing(e *crm.Entity, r *crm.Record) Revocation {
+	switch {
+	case v.Value == nil:
+		v.Lifted = true
+	case r.Deleted || e.Home == crm.HomeHeadOffice:
+		v.Lifted, v.Value = true, encode(crm.Value{})
+	default:
 		v.Value = encode(r.Value(v.Field))
 	}
 	return v
