@@ -7,7 +7,9 @@ import (
 	"io"
 	"maps"
 	"net"
+	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -415,5 +417,85 @@ func TestRestore_KeepsIntegrationsRemoved(t *testing.T) {
 			}
 			return nil
 		}))
+	})
+}
+
+func TestRestore_PasswordAloneNeverReplacesAnAuthenticator(t *testing.T) {
+	const ana = "ana@example.com"
+	t.Run("a branch returns one statement", func(t *testing.T) {
+		inStaffedSite(t, func(s *staffedSite) {
+			s.lisbon.Stop()
+			id := addSiteUser(s.T, s.hq, ana, "sales", "hq")
+			newSiteBrowser(s.T, s.hq, ana).enrollTOTP()
+			snapshot, known := s.hq.SaveSnapshot(s), len(s.statements())
+			must(s.T, s.hq.Client.Users().SetPassword(s.Context(), id, secondStaffPassword))
+			statements := s.statements()[known:]
+			if len(statements) < 3 {
+				s.Fatalf("got %q, want statements for the password, the authenticator app and the user", statements)
+			}
+			for one := range slices.Chunk(statements, 1) {
+				s.loseMaster(snapshot)
+				s.sendAsBranch(one)
+				s.wantSignIn("ana", sitePassword, false, s.hq)
+			}
+		})
+	})
+	t.Run("a branch resends a password", func(t *testing.T) {
+		inStaffedSite(t, func(s *staffedSite) {
+			addSiteUser(s.T, s.hq, ana, "sales", "lisbon")
+			atHQ, atBranch := newSiteBrowser(s.T, s.hq, ana), newSiteBrowser(s.T, s.lisbon, ana)
+			key, _ := atHQ.enrollTOTP()
+			snapshot := s.hq.SaveSnapshot(s)
+			atBranch.signIn(http.StatusCreated, nextCode(key))
+			atBranch.want(http.StatusCreated, "POST", "credentials", `{"kind":"password","password":"`+sitePassword+`"}`)
+			s.lisbon.Sync(s, s.hq)
+			atHQ.signIn(http.StatusCreated, nextCode(key))
+			atHQ.addTOTP()
+			s.lisbon.Sync(s, s.hq)
+			s.loseMaster(snapshot)
+			s.awaitSwitch(s.lisbon)
+			s.wantSignIn("ana", sitePassword, false, s.hq, s.lisbon)
+		})
+	})
+}
+
+// A follower takes in the statements while another master is down, which then applies them from the log.
+func TestRestore_RevocationsAtThreeMasters(t *testing.T) {
+	inStaffedSite(t, func(s *staffedSite) {
+		s.add("ana", nil)
+		snapshot := s.hq.SaveSnapshot(s)
+		s.hq.Patch(s, "user", s.ids["mia"], api.Fields{"active": false})
+		s.hq.Patch(s, "user", s.ids["ana"], api.Fields{"active": false})
+		s.lisbon.Sync(s, s.hq)
+		s.lisbon.Stop()
+		statements := s.statements()
+		s.loseMaster(snapshot)
+		masters := []*servertest.Node{s.hq, s.hq.Join(s, "hq", auth.RoleMaster), s.hq.Join(s, "hq", auth.RoleMaster)}
+		servertest.Eventually(s, func() error {
+			if health, err := s.hq.Master().Health(s.Context()); health.FailureTolerance != 1 {
+				return errors.Join(errors.New("not all masters vote yet"), err)
+			}
+			return nil
+		})
+		masters[2].Stop()
+		s.hq = masters[1]
+		s.sendAsBranch(statements)
+		s.hq.Patch(s, "user", s.ids["ana"], api.Fields{"active": true})
+		want := s.statements()
+		for _, m := range slices.Backward(masters) {
+			m.Restart(s)
+			servertest.Eventually(s, m.App().Ready)
+		}
+		s.lisbon.Restart(s) // returns the same statements
+		s.awaitSwitch(s.lisbon)
+		s.lisbon.WantColumn(s, "user", "active == false", "name", "mia")
+		for _, s.hq = range masters {
+			s.hq.CatchUp(s)
+			s.hq.WantColumn(s, "user", "active == false", "name", "mia")
+			s.hq.WantCount(s, "review", `code == "revoked_again"`, 1)
+			if got := s.statements(); !slices.Equal(got, want) {
+				s.Errorf("node %d has %q, want %q", s.hq.Identity().Node, got, want)
+			}
+		}
 	})
 }
