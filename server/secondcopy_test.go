@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/hpke"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -286,6 +287,25 @@ func TestSecondCopy_CatchesUpOnAnyDisk(t *testing.T) {
 			}
 			return fmt.Errorf("head office does not see the problem: %v", err)
 		})
+	})
+}
+
+func TestSecondCopy_FollowsNoLinkOutOfTheDisk(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		d.addContact("A")
+		d.branch.Stop()
+		victim := filepath.Join(d.TempDir(), "notes.txt")
+		must(d, os.WriteFile(victim, []byte("kept"), 0o600))
+		folder := d.glob(d.disk, "")[0]
+		for _, link := range [][2]string{{"1-edits-00000001.tmp", victim}, {"2-files", filepath.Dir(victim)}} {
+			must(d, errors.Join(os.RemoveAll(folder), os.Mkdir(folder, 0o700), os.Symlink(link[1], filepath.Join(folder, link[0]))))
+			d.branch.Restart(d)
+			servertest.PassTime(time.Second)
+			d.branch.Stop()
+			if got, err := os.ReadFile(victim); string(got) != "kept" {
+				d.Errorf("through %s, the file became %.20q, %v", link[0], got, err)
+			}
+		}
 	})
 }
 

@@ -6,8 +6,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 
@@ -19,7 +17,7 @@ import (
 type contentCopy struct {
 	sealer sealer
 	blobs  *blobsync.Replicator
-	dir    string
+	dir    location
 
 	partial map[blob.ID]*partialContent
 
@@ -39,21 +37,21 @@ func contentName(id blob.ID) string { return fmt.Sprintf("%.10x", sha256.Sum256(
 func (c *contentCopy) attach(_ context.Context, progress func()) error {
 	c.partial, c.done = map[blob.ID]*partialContent{}, map[blob.ID]bool{}
 	ids, err := c.blobs.Uploads()
-	if err := cmp.Or(err, makeDir(c.dir)); err != nil {
+	if err := cmp.Or(err, c.dir.makeDir()); err != nil {
 		return err
 	}
 	needed := map[string]blob.ID{}
 	for _, id := range ids {
 		needed[contentName(id)+completeSuffix] = id
 	}
-	names, err := list(c.dir, "*.t??")
+	names, err := c.dir.list("*.t??")
 	for _, name := range names {
-		path := filepath.Join(c.dir, name)
-		info, statErr := os.Stat(path)
+		path := c.dir.join(name)
+		info, statErr := path.stat()
 		if id, ok := needed[name]; ok && statErr == nil && info.Size() > id.Size { // a repair of FAT can truncate it
 			c.done[id] = true
 		} else {
-			err = cmp.Or(err, remove(path))
+			err = cmp.Or(err, path.remove())
 		}
 		progress()
 	}
@@ -79,7 +77,7 @@ func (c *contentCopy) step(ctx context.Context) (more bool, err error) {
 	needed := make(map[blob.ID]bool, len(ids))
 	for _, id := range ids {
 		if needed[id] = true; !c.done[id] && c.partial[id] == nil {
-			c.partial[id] = &partialContent{file: file{path: filepath.Join(c.dir, contentName(id)+partialSuffix)}}
+			c.partial[id] = &partialContent{file: file{path: c.dir.join(contentName(id) + partialSuffix)}}
 		}
 	}
 	for id := range c.done {
@@ -103,8 +101,8 @@ func (c *contentCopy) step(ctx context.Context) (more bool, err error) {
 }
 
 func (c *contentCopy) drop(id blob.ID) error {
-	path := filepath.Join(c.dir, contentName(id))
-	if err := cmp.Or(remove(path+partialSuffix), remove(path+completeSuffix), syncDir(c.dir)); err != nil {
+	name := contentName(id)
+	if err := cmp.Or(c.dir.join(name+partialSuffix).remove(), c.dir.join(name+completeSuffix).remove(), c.dir.syncDir()); err != nil {
 		return err
 	}
 	c.mu.Lock()
@@ -128,7 +126,7 @@ func (c *contentCopy) copyChunk(ctx context.Context, id blob.ID, p *partialConte
 	content, err := c.blobs.Store().Open(ctx, id)
 	if blob.IsMissingOrCorrupt(err) { // it was erased, or the node reports the damage itself
 		c.markDone(id)
-		return remove(p.path)
+		return p.path.remove()
 	} else if err != nil {
 		return err
 	}

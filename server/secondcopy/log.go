@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 )
@@ -42,7 +41,7 @@ type logCopy struct {
 	kind   kind
 	name   string
 	source source
-	dir    string
+	dir    location
 
 	current, next *generation // either may be nil
 	number        int         // of the newest generation
@@ -62,7 +61,7 @@ var errDiverged = errors.New("the copy has another history")
 
 // attach finds the newest generation and its last intact frame. It calls progress after each frame.
 func (l *logCopy) attach(ctx context.Context, progress func()) error {
-	names, err := list(l.dir, l.name+"-*"+completeSuffix)
+	names, err := l.dir.list(l.name + "-*" + completeSuffix)
 	if err != nil || len(names) == 0 {
 		return err
 	}
@@ -70,19 +69,19 @@ func (l *logCopy) attach(ctx context.Context, progress func()) error {
 	if _, err := fmt.Sscanf(name, l.name+"-%d", &l.number); err != nil {
 		return errDiverged
 	}
-	g := &generation{file: file{path: filepath.Join(l.dir, name)}}
-	f, err := os.Open(g.path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	frames, end := frameReader{r: bufio.NewReaderSize(f, chunkSize)}, mark{}
-	for _, err = frames.next(); err == nil && ctx.Err() == nil; progress() {
-		var frame []byte
-		if frame, err = frames.next(); err == nil {
-			end = markOf(frame)
+	g := &generation{file: file{path: l.dir.join(name)}}
+	var end mark
+	err = g.path.use(os.O_RDONLY, func(f *os.File) (err error) {
+		frames := frameReader{r: bufio.NewReaderSize(f, chunkSize)}
+		for _, err = frames.next(); err == nil && ctx.Err() == nil; progress() {
+			var frame []byte
+			if frame, err = frames.next(); err == nil {
+				end = markOf(frame)
+			}
 		}
-	}
+		g.size = frames.offset
+		return err
+	})
 	damaged := errors.Is(err, errDamaged)
 	if ctx.Err() != nil || !damaged && !errors.Is(err, io.EOF) {
 		return cmp.Or(ctx.Err(), err)
@@ -91,12 +90,12 @@ func (l *logCopy) attach(ctx context.Context, progress func()) error {
 		return cmp.Or(err, errDiverged)
 	}
 	s, err := l.source.span()
-	if err != nil || frames.offset == 0 {
+	if err != nil || g.size == 0 {
 		return err
 	}
-	l.current, g.size, g.end = g, frames.offset, max(end.n, s.start)
+	l.current, g.end = g, max(end.n, s.start)
 	if damaged {
-		return os.Truncate(g.path, g.size)
+		return g.path.use(os.O_WRONLY, func(f *os.File) error { return f.Truncate(g.size) })
 	}
 	return nil
 }
@@ -146,7 +145,7 @@ func (l *logCopy) needsRewrite(s span) bool {
 // rewrite writes a part of the next generation. Once that is complete, it removes the others.
 func (l *logCopy) rewrite(s span) (done bool, err error) {
 	name := fmt.Sprintf("%s-%08d", l.name, l.number+1)
-	path := filepath.Join(l.dir, name+partialSuffix)
+	path := l.dir.join(name + partialSuffix)
 	if l.next == nil {
 		l.next = &generation{file: file{path: path}, span: span{s.start, s.start, s.version}}
 	}
@@ -160,19 +159,19 @@ func (l *logCopy) rewrite(s span) (done bool, err error) {
 		err = l.next.complete()
 	}
 	if err != nil {
-		return false, cmp.Or(err, remove(path))
+		return false, cmp.Or(err, path.remove())
 	}
 	if more {
 		return false, nil
 	}
 	l.current, l.number = l.next, l.number+1
-	names, err := list(l.dir, l.name+"-*")
+	names, err := l.dir.list(l.name + "-*")
 	for _, old := range names {
 		if old != name+completeSuffix {
-			err = cmp.Or(err, remove(filepath.Join(l.dir, old)))
+			err = cmp.Or(err, l.dir.join(old).remove())
 		}
 	}
-	if err = cmp.Or(err, syncDir(l.dir)); err == nil {
+	if err = cmp.Or(err, l.dir.syncDir()); err == nil {
 		l.durable.Store(new(l.current.span))
 	}
 	return true, err

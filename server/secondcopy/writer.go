@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -129,8 +127,8 @@ func (w *Writer) useDisk(ctx context.Context) {
 
 // attach prepares this node's folder. It renames one that has work which the node lacks.
 func (w *Writer) attach(ctx context.Context) ([]part, error) {
-	dir := filepath.Join(w.cfg.Target, w.folder)
-	if err := cmp.Or(w.inspect(), makeDir(dir)); err != nil {
+	dir := location{w.cfg.Target, w.folder}
+	if err := cmp.Or(w.inspect(), dir.makeDir()); err != nil {
 		return nil, err
 	}
 	// The names give the order of an import. The content is attached last, because that removes files.
@@ -138,11 +136,11 @@ func (w *Writer) attach(ctx context.Context) ([]part, error) {
 	if w.cfg.Audit != nil {
 		parts = append(parts, &logCopy{sealer: w.sealer, dir: dir, kind: kindAudit, name: "3-audit", source: auditSource{w.cfg.Audit}})
 	}
-	parts = append(parts, &contentCopy{sealer: w.sealer, dir: filepath.Join(dir, "2-files"), blobs: w.cfg.Blobs})
+	parts = append(parts, &contentCopy{sealer: w.sealer, dir: dir.join("2-files"), blobs: w.cfg.Blobs})
 	for _, p := range parts {
 		err := p.attach(ctx, func() { w.update(func() { w.tasks[0].busySince = time.Now() }) })
 		if errors.Is(err, errDiverged) {
-			if err = os.Rename(dir, dir+"-earlier-"+rand.Text()[:6]); err == nil {
+			if err = dir.rename(w.folder + "-earlier-" + rand.Text()[:6]); err == nil {
 				return w.attach(ctx)
 			}
 		}
@@ -155,7 +153,7 @@ func (w *Writer) attach(ctx context.Context) ([]part, error) {
 
 // inspect finds out where the target is, and what else it holds.
 func (w *Writer) inspect() error {
-	names, err := list(w.cfg.Target, "tradepost-*-node*")
+	names, err := location{w.cfg.Target, "."}.list("tradepost-*-node*")
 	sameDisk := platform.SameFileSystem(w.cfg.Target, w.cfg.DataDir)
 	w.update(func() {
 		w.sameDisk, w.others = sameDisk, slices.DeleteFunc(names, func(name string) bool { return name == w.folder })
