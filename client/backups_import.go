@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -76,8 +77,9 @@ func (b Backups) importFile(ctx context.Context, disk fs.FS, name string, until 
 	}
 	defer f.Close()
 	q := request{method: "POST", path: path("backup", "import"), body: io.NopCloser(f)}
+	q.query = url.Values{"edits": {strconv.FormatBool(strings.HasPrefix(name, "1-edits-"))}}
 	if !until.IsZero() {
-		q.query = url.Values{"until": {until.Format(time.RFC3339Nano)}}
+		q.query.Set("until", until.Format(time.RFC3339Nano))
 	}
 	return fetch[api.CopyImport](ctx, b.c, q)
 }

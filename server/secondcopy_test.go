@@ -246,6 +246,10 @@ func TestSecondCopy_RefusesBadCopies(t *testing.T) {
 			_, err := d.tryImport(altered(change), time.Time{})
 			servertest.WantCode(d, err, code)
 		}
+		hidden := d.clone(d.disk) // a preview would not show edits among the attachments
+		must(d, os.Rename(d.glob(hidden, "1-edits-*.tpc")[0], filepath.Join(d.glob(hidden, "2-files")[0], "a.tpc")))
+		_, err := d.tryImport(hidden, time.Time{})
+		servertest.WantCode(d, err, crm.CodeForbidden)
 		_, sales := d.hq.AddUser(d, "sales", "hq")
 		for _, c := range []*client.Client{sales, servertest.InitMaster(d).Client} {
 			_, err := c.Backups().Import(d.Context(), os.DirFS(d.glob(d.disk, "")[0]), ".", time.Time{})

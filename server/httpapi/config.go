@@ -98,7 +98,7 @@ type Backups struct {
 	// Announce notifies the cluster that the backup described by trailer is safely stored.
 	Announce func(ctx context.Context, trailer api.BackupInfo) error
 	// Import imports one file of a replica's second copy.
-	Import func(ctx context.Context, file io.Reader, until time.Time) (api.CopyImport, error)
+	Import func(ctx context.Context, file io.Reader, hasEdits bool, until time.Time) (api.CopyImport, error)
 	// Scheduler is nil if no backup target is configured.
 	Scheduler *backup.Scheduler
 }

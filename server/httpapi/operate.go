@@ -242,12 +242,13 @@ func (b *Backups) download(x *exchange, _ app.None) error {
 }
 
 type importCopyInput struct {
+	Edits bool      `query:"edits" doc:"The file is the log of edits, whose name starts with 1-edits-"`
 	Until time.Time `query:"until" doc:"Leave out later edits. Without it, the copy of a removed node is only previewed"`
 	Body  io.Reader `contentType:"application/octet-stream"`
 }
 
 func (b *Backups) importCopy(ctx context.Context, _ *app.Call, in importCopyInput) (api.CopyImport, error) {
-	return b.Import(ctx, in.Body, in.Until)
+	return b.Import(ctx, in.Body, in.Edits, in.Until)
 }
 
 // withScheduler adapts a method of the backup scheduler. The returned function fails with not_found if the

@@ -36,16 +36,20 @@ type importRun struct {
 }
 
 // Import imports one file of a copy, up to its first damaged frame. It is idempotent. Unless until is zero, it stops at
-// the first edit with a later time. For a removed node, a zero until only previews the edits.
+// the first edit with a later time. For a removed node, a zero until only previews the edits. hasEdits says whether
+// the file is named as the log of edits; edits in any other would apply without having been in the preview.
 //
 // The error has code invalid if the file has no intact header, forbidden if it is not authentic, not_found if the node
 // is unknown, or guard_failed if its edits do not continue those that the masters have.
-func (im Importer) Import(ctx context.Context, body io.Reader, until time.Time) (api.CopyImport, error) {
+func (im Importer) Import(ctx context.Context, body io.Reader, hasEdits bool, until time.Time) (api.CopyImport, error) {
 	body = io.LimitReader(body, maxFile)
 	defer func() { _, _ = io.Copy(io.Discard, body) }() // a browser reads the response only after it has sent the body
 	o, err := newOpener(body, im.Master.CA())
 	if err != nil {
 		return api.CopyImport{}, err
+	}
+	if hasEdits != (o.kind == kindEdits) {
+		return api.CopyImport{}, errForged
 	}
 	run := importRun{im, until, api.CopyImport{Node: crm.NodeID(o.node.Node), Site: o.node.Site}}
 	if err := run.read(ctx, func(rd *store.Reader) error { return run.describeNode(rd, o.node) }); err != nil {

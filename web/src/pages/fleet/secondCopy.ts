@@ -35,7 +35,8 @@ export async function importCopy(copy: Copy, until: string | undefined, onProgre
   for (const [i, body] of copy.files.entries()) {
     onProgress((100 * i) / copy.files.length);
     try {
-      const result = await api.post("/backup/import", { query: { until }, body });
+      const edits = body.name.startsWith("1-edits-");
+      const result = await api.post("/backup/import", { query: { edits, until }, body });
       if (result.preview) return result;
       results.push(result);
     } catch (error) {
