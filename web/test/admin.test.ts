@@ -34,7 +34,9 @@ test("a salesperson sees no settings or hidden fields, and sees why an edit is d
     if (r.url().includes("/api/v1/") && !r.url().includes("/changes")) responses.push(await r.text().catch(() => ""));
   });
   await page.getByRole("link", { name: "Accounts" }).waitFor();
-  expect(await page.getByRole("link", { name: "Settings" }).count()).toBe(0);
+  await page.getByRole("link", { name: "Settings" }).click();
+  await page.getByRole("link", { name: "Undo changes", exact: true }).waitFor();
+  expect(await page.getByRole("link", { name: "Users", exact: true }).count()).toBe(0);
   for (const path of ["users", "entities", "rules"]) {
     await page.goto(`/app/admin/${path}`);
     await page.getByText("You do not have access to this page").waitFor();

@@ -94,11 +94,9 @@ export const Navigation = memo(function Navigation({ onNavigate }: { onNavigate:
           </li>
         ))}
       </Section>
-      {privileges.length > 0 && (
-        <ul className={`${classes.list} ${classes.last}`}>
-          {item({ to: "/admin", label: i18n.t("Settings"), icon: "gear" })}
-        </ul>
-      )}
+      <ul className={`${classes.list} ${classes.last}`}>
+        {item({ to: "/admin", label: i18n.t("Settings"), icon: "gear" })}
+      </ul>
     </>
   );
 });

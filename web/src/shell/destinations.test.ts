@@ -52,7 +52,7 @@ test("label matches rank above keyword matches", () => {
 });
 
 test("pages that need a privilege are hidden from users without it", () => {
-  expect(search("settings", [])).toEqual([]);
+  expect(search("settings", []).map((d) => d.to)).toEqual(["/admin"]);
   expect(search("audit log", ["administer"])).toEqual([]);
 });
 

@@ -75,7 +75,7 @@ export function destinations(
         board: "stage",
       })),
     ...(canImport ? [page("/import", i18n.t("Import"), "upload", importKeywords)] : []),
-    ...(privileges.length > 0 ? [page("/admin", i18n.t("Settings"), "gear", i18n.t("administration, setup"))] : []),
+    page("/admin", i18n.t("Settings"), "gear", i18n.t("administration, setup")),
     ...settingsPagesFor(privileges)
       .filter(({ to }) => to !== "/import")
       .map((settingsPage) => page(settingsPage.to, settingsPage.label, settingsPage.icon, settingsPage.keywords)),
