@@ -3,6 +3,7 @@ package integration
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -228,4 +229,34 @@ func TestDispute_MovedAccountHidesNoWiderEdit(t *testing.T) {
 	branch.Reconnect(t)
 	branch.Sync(t, hq)
 	openDisputes(t, hq.Client, 2)
+}
+
+// A hostile branch can predict the ID of a record that another site is about to import.
+func TestReviews_UnreadEditStaysInItsTerritories(t *testing.T) {
+	for _, dismissed := range []bool{true, false} { // the edit is in a dispute, or depends on a rejected edit
+		servertest.InVirtualTime(t, func(t *testing.T) {
+			hq := servertest.NewMaster(t)
+			pusher := hq.AddPusher(t, "lisbon")
+			_, err := hq.Client.Territories().Add(t.Context(), "north", "North", 0)
+			must(t, err)
+			hq.Create(t, "user", api.Fields{"name": "Ivo", "email": "ivo@example.com", "roles": []string{"admin"}, "active": !dismissed})
+			own, foreign := crm.HashID([32]byte{1}), crm.HashID([32]byte{2})
+			schema, err := hq.Client.Schema().Get(t.Context())
+			must(t, err)
+			accounts := schema.Entity("account")
+			op := func(kind crm.OpKind, id crm.RecordID, name string) crm.Op {
+				return crm.Op{Kind: kind, Entity: accounts.ID, Record: id, Cells: []crm.Input{accounts.Input("name", crm.TextValue(name))}}
+			}
+			failing := []crm.Guard{{Kind: crm.GuardExists, Entity: accounts.ID, Record: foreign}}
+			pusher.Push(t,
+				crm.Request{Actor: "ivo@example.com", Ops: []crm.Op{op(crm.OpCreate, own, "Own")}, Guards: failing},
+				crm.Request{Actor: "ivo@example.com", Ops: []crm.Op{op(crm.OpPatch, own, "Own"), op(crm.OpPatch, foreign, "Forged")}})
+			hq.Create(t, "account", api.Fields{"id": foreign.String(), "name": "Foreign", "territory": "north"})
+			page, err := hq.Client.Reviews().Page(t.Context(), client.ReviewQuery{})
+			must(t, err)
+			item := page.Items[slices.IndexFunc(page.Items, func(item api.ReviewItem) bool { return item.Dependents == 1 })]
+			servertest.WantCode(t, decideDispute(t, hq.Client, item, "apply"), crm.CodeForbidden)
+			hq.WantCount(t, "account", `name in ["Own", "Foreign"]`, 2)
+		})
+	}
 }

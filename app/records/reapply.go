@@ -60,6 +60,7 @@ type reapplication struct {
 	isDispute bool
 	before    map[crm.RecordRef]*crm.Record // each affected record before the first edit; nil if it was missing
 	applied   map[crm.EditID]bool           // the edits with which earlier requests applied entries of the dispute
+	checked   map[crm.RecordRef]bool        // the records that have passed checkTerritories
 }
 
 // next is the [app.Filler] that builds the edits one at a time.
@@ -155,6 +156,9 @@ func (r *reapplication) nextItem(rd *app.Reader, ed *app.Edit) error {
 		return err
 	}
 	if err := checkDependencies(rd, unscoped, r.current, ops); err != nil {
+		return err
+	}
+	if err := r.checkTerritories(unscoped, ops); err != nil {
 		return err
 	}
 	if err := r.owners.keep(rd, unscoped.Schema().Rules, r.current, ops); err != nil {

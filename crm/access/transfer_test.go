@@ -29,6 +29,9 @@ func TestTransfer_LimitsOfAnOldRevision(t *testing.T) {
 	missing := fx.op("patch", "account", "missing", fields{"rating": "hot"})
 	promote := fx.op("patch", "user", "shipping", fields{"roles": []string{"admin"}})
 	share := fx.op("create", "share", "share", fields{"entity": "account", "record": link("local"), "user": link("oslo")})
+	attach := func(account string) crm.Op {
+		return fx.op("create", "file", "file", fields{"entity": "account", "record": link(account), "name": "offer.txt"})
+	}
 	for _, c := range []struct {
 		name, user string
 		ops        []crm.Op
@@ -48,6 +51,8 @@ func TestTransfer_LimitsOfAnOldRevision(t *testing.T) {
 		{"dismissed", "billing", []crm.Op{missing}, 0, "work"},
 		{"promotion hidden in held work", "billing", []crm.Op{missing, promote}, 0, ""},
 		{"other territory hidden in held work", "billing", []crm.Op{missing, foreign}, 0, ""},
+		{"file in held work", "billing", []crm.Op{missing, attach("local")}, 0, "work"},
+		{"file of another territory hidden in held work", "billing", []crm.Op{missing, attach("acme")}, 0, ""},
 	} {
 		fx.withScope("admin", func(tx *store.Tx, _ *access.Scope) error {
 			user, err := tx.Record(tx.Schema().Entity("user").ID, recordID("sales"))

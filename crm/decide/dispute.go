@@ -68,20 +68,13 @@ func changesOnlyBusinessData(d *decider) bool {
 func namesOnlyHeldRecords(d *decider, movedRoot crm.RecordID) (bool, error) {
 	for i := range d.m.Ops {
 		op := &d.m.Ops[i]
-		refs := []crm.RecordRef{op.Ref(), {Entity: op.Entity, ID: op.MergeSurvivorID()}}
-		for l := range LinksOf(d.Schema(), op) {
-			refs = append(refs, l.Ref())
-		}
 		e := d.Schema().EntityByID(op.Entity)
 		if e == nil {
 			return false, nil
 		}
 		row := e.Row(op.Draft())
-		if target, id, err := d.Schema().ParseSubject(row.Text(field.Entity) + ":" + row.Text(field.Record)); err == nil {
-			refs = append(refs, target.Ref(id))
-		}
 		moves := row.Has(field.Territory) || row.Has(e.Parent) || !op.MergeSurvivorID().IsZero()
-		for _, ref := range refs {
+		for _, ref := range NamedRecords(d.Schema(), op) {
 			r, err := d.Record(ref.Entity, ref.ID)
 			if err != nil {
 				return false, err
@@ -92,6 +85,24 @@ func namesOnlyHeldRecords(d *decider, movedRoot crm.RecordID) (bool, error) {
 		}
 	}
 	return true, nil
+}
+
+// NamedRecords returns the record that op changes, and those that it refers to by a link, a merge or text fields.
+func NamedRecords(s *crm.Schema, op *crm.Op) []crm.RecordRef {
+	refs := []crm.RecordRef{op.Ref()}
+	if id := op.MergeSurvivorID(); !id.IsZero() {
+		refs = append(refs, crm.RecordRef{Entity: op.Entity, ID: id})
+	}
+	for l := range LinksOf(s, op) {
+		refs = append(refs, l.Ref())
+	}
+	if e := s.EntityByID(op.Entity); e != nil {
+		row := e.Row(op.Draft())
+		if target, id, err := s.ParseSubject(row.Text(field.Entity) + ":" + row.Text(field.Record)); err == nil {
+			refs = append(refs, target.Ref(id))
+		}
+	}
+	return refs
 }
 
 // causeOf returns the entry of the node's earlier edit without which this one fails, or nil if none is known.
