@@ -30,7 +30,7 @@ const minFileCost = 48 << 10
 var IntentImportContent = crm.MigrationIntent("file.content")
 
 // contentIntents lists the edits that may give a file its content: an upload, and those that repeat one.
-var contentIntents = []string{"file.complete", IntentImportContent, "review.apply", "recovery.confirm"}
+var contentIntents = []string{"file.complete", IntentImportContent, "recovery.confirm"}
 
 // checkFileLimits refuses an edit that creates a file of more than maxSize bytes, makes an actor's attachments
 // exceed the quota, or sets a checksum without an upload. A file's declared size counts toward the quota as soon as
@@ -47,7 +47,7 @@ func checkFileLimits(rd *store.Reader, c Caller, req crm.Request, maxSize int64)
 			continue
 		}
 		for _, cell := range op.Cells {
-			if cell.Field == e.Blob.Hash && !slices.Contains(contentIntents, req.Intent) {
+			if cell.Field == e.Blob.Hash && !slices.Contains(contentIntents, req.Intent) && !crm.IsApplyIntent(req.Intent) {
 				return &crm.Error{
 					Code:    crm.CodeReadOnly,
 					Item:    e.FieldByID(cell.Field).Name,

@@ -44,3 +44,19 @@ const (
 // IntentInboundPrefix starts the intents of the edits for call events and form submissions. If the masters reject one that
 // was made at a master, the sender gets the error, and there is no review item.
 const IntentInboundPrefix = "inbound."
+
+// IntentApply is the intent of an edit that applies a review item.
+const IntentApply = "review.apply"
+
+// ApplyIntent returns the intent with which a held edit is applied, given its own. The rows of an import remain an import.
+func ApplyIntent(held string) string {
+	for _, suffix := range []string{intentVersionedSuffix, intentMigrationSuffix, IntentImportSuffix} {
+		if strings.HasSuffix(held, suffix) {
+			return IntentApply + suffix
+		}
+	}
+	return IntentApply
+}
+
+// IsApplyIntent reports whether the intent is a result of [ApplyIntent].
+func IsApplyIntent(intent string) bool { return strings.HasPrefix(intent, IntentApply) }

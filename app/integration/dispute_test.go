@@ -260,3 +260,36 @@ func TestReviews_UnreadEditStaysInItsTerritories(t *testing.T) {
 		})
 	}
 }
+
+func TestReviews_HeldImportIsApplied(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		var job api.Job
+		var rule string
+		c.offline(func() {
+			rows := "external_id,name,description\nA,A,good\nB,B,bad\nC,C,good\n"
+			job = servertest.ImportCSV(c.T, c.branch.Jobs(), api.ImportSpec{Entity: "account"}, rows)
+			rule = c.hq.Create(c.T, "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation", "expression": `description != "bad"`, "message": "no"})
+		})
+		servertest.AwaitJob(c.T, c.branch.Jobs(), job.ID)
+		c.wantState("A=good C=good; 1 open")
+		c.hq.Patch(c.T, "rule", rule, api.Fields{"active": false})
+		must(c, decideDispute(c.T, c.hq.Client, openDisputes(c.T, c.hq.Client, 1)[0], "apply"))
+		c.wantState("A=good B=bad C=good; 0 open")
+		c.branch.WantCount(c.T, "account", `name == "B"`, 1)
+	})
+}
+
+func TestDismissal_ImportRemainsAnImport(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		ivo := addColleague(c.T, c.hq, c.branch, "ivo", "manager")
+		c.offline(func() {
+			rows := "external_id,account,invoice_date,status,currency,total\nI1," + c.account("A") + ",1999-03-02,issued,EUR,20 EUR\n"
+			servertest.ImportAs(c.T, c.branch.Jobs(), "ivo@example.com", api.ImportSpec{Entity: "invoice"}, rows)
+			c.branch.WantCount(c.T, "invoice", "imported == true", 1)
+			c.hq.Patch(c.T, "user", ivo.id, api.Fields{"active": false})
+		})
+		must(c, decideDispute(c.T, c.manager.Client, openDisputes(c.T, c.manager.Client, 1)[0], "apply"))
+		c.wantState("A=; 0 open")
+		c.hq.WantCount(c.T, "invoice", "imported == true", 1)
+	})
+}

@@ -19,12 +19,13 @@ const (
 // exemptIntents lists the edits for which no hook runs. A caller cannot choose an intent.
 var exemptIntents = []string{
 	"undo", "mass.undo", // they also revert what hooks did, unlike the undo of an import
-	"review.apply", "recovery.confirm", // they repeat an edit that already has the output of the hooks
+	"recovery.confirm",          // like the apply of a review item, it repeats an edit that already has the output of the hooks
 	"person.erase", "retention", // a plug-in must not prevent an erasure or copy its data
 }
 
 func isExempt(c app.Caller, intent string) bool {
-	return c.Actor == app.ClusterActor || c.Channel == app.SignIn || c.ErasurePlanned || slices.Contains(exemptIntents, intent)
+	return c.Actor == app.ClusterActor || c.Channel == app.SignIn || c.ErasurePlanned ||
+		crm.IsApplyIntent(intent) || slices.Contains(exemptIntents, intent)
 }
 
 // BeforeWrite is the [app.Hook] that runs the enabled plug-ins, in the order of their names. Each runs at most once per

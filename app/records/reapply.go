@@ -11,9 +11,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// intentApply is the intent of an edit that applies a review item.
-const intentApply = "review.apply"
-
 // reapply applies the review item with the ID. resolve builds the edit that applies and closes one entry.
 func reapply(
 	ctx context.Context, c *app.Call, id crm.RecordID, resolve func(*app.Reader, crm.RecordID, *app.Edit) error,
@@ -75,7 +72,7 @@ func (r *reapplication) next(rd *app.Reader, ed *app.Edit) error {
 		}
 	}
 	if n := min(len(r.closing), maxClosingOps); n > 0 {
-		ed.Intent, ed.Ops, r.closing = intentApply, r.closing[:n:n], r.closing[n:]
+		ed.Intent, ed.Ops, r.closing = crm.IntentApply, r.closing[:n:n], r.closing[n:]
 	} else if err := r.nextItem(rd, ed); err != nil {
 		return err
 	}
@@ -204,11 +201,16 @@ func keepAsDrafts(ops []crm.Op) {
 // and conflicts as it would have if it had not been held.
 func (r *reapplication) keepConflicts(rd *app.Reader, ops []crm.Op) error {
 	item, kind := r.current, crm.DisputeKindOf(r.current)
-	if kind != crm.DisputeWork && kind != crm.DisputeMoved && item.Value(crm.ReviewCode).Str() != string(crm.CodeTerritory) {
+	isMoved := kind == crm.DisputeMoved || item.Value(crm.ReviewCode).Str() == string(crm.CodeTerritory)
+	if kind != crm.DisputeWork && !isMoved && !holdsImport(item) {
 		return nil
 	}
+	originals, err := heldOps(rd, item)
+	if err != nil {
+		return err
+	}
 	node, seq := crm.NodeID(item.Value(crm.ReviewNode).Int()), crm.Seq(item.Value(crm.ReviewSeq).Int())
-	for i, original := range parseReviewOps(item.Value(crm.ReviewOps).Str()) {
+	for i, original := range originals {
 		if i >= len(ops) || ops[i].Record.String() != original.Record {
 			break
 		}
@@ -327,7 +329,7 @@ func dependentsOf(rd *app.Reader, item *crm.Record) (out []*crm.Record, err erro
 }
 
 // isRetry reports whether the review item holds a rejected attempt to apply another review item.
-func isRetry(item *crm.Record) bool { return item.Value(crm.ReviewIntent).Str() == intentApply }
+func isRetry(item *crm.Record) bool { return crm.IsApplyIntent(item.Value(crm.ReviewIntent).Str()) }
 
 func isOpen(item *crm.Record) bool { return item.Value(crm.ReviewStatus).Str() == "open" }
 

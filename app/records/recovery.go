@@ -233,7 +233,7 @@ func (x *confirmation) applyEdits(ctx context.Context) error {
 				return err
 			}
 			ops, err := edit.Ops(rd.Reader, x.recovered)
-			ed.Intent, ed.Ops = intentApply, append(ops, closingOp(rd, item, "apply"))
+			ed.Intent, ed.Ops = crm.IntentApply, append(ops, closingOp(rd, item, "apply"))
 			ed.Guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: item.Entity, Record: id, Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")}}
 			return err
 		}

@@ -63,7 +63,10 @@ func reviewOf(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
 		Intent: text(crm.ReviewIntent), Actor: text(crm.ReviewActor), Account: text(crm.ReviewAccount),
 		Node: crm.NodeID(rec.Value(crm.ReviewNode).Int()), Seq: crm.Seq(rec.Value(crm.ReviewSeq).Int()),
 		DependsOn: text(crm.ReviewDependsOn), Resolution: text(crm.ReviewResolution)}
-	item.Ops = parseReviewOps(text(crm.ReviewOps))
+	var err error
+	if item.Ops, err = heldOps(rd, rec); err != nil {
+		return item, err
+	}
 	if name := text(crm.ReviewRule); name != "" {
 		item.Rule = &api.RuleViolation{
 			Name:         name,
@@ -243,7 +246,9 @@ func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, req api
 	if err != nil {
 		return err
 	}
-	ed.Intent = "review." + action
+	if ed.Intent = "review." + action; action == "apply" {
+		ed.Intent = crm.ApplyIntent(item.Intent)
+	}
 	ed.Ops = append(ed.Ops, closingOp(rd, rec, action))
 	ed.Guards = append(ed.Guards, openGuard(rec.ID))
 	ed.AddToResult(e, rec.ID)

@@ -140,13 +140,15 @@ func isAuthorDismissed(d *decider) (bool, error) {
 	return users.Row(user).Value(field.Active).Equal(crm.BoolValue(false)), err
 }
 
-// appliedWork returns the entry of a user's held work that the mutation applies, or nil.
-func appliedWork(d *decider) (*crm.Record, error) {
+// appliedEntry returns the entry whose edit the mutation applies, if that entry belongs to no account. Otherwise it
+// returns nil.
+func appliedEntry(d *decider) (*crm.Record, error) {
 	for _, g := range d.m.Guards {
-		if g.Entity != crm.EntityReview {
+		if g.Entity != crm.EntityReview || !crm.IsApplyIntent(d.m.Intent) {
 			continue
 		}
-		if entry, err := d.Record(g.Entity, g.Record); err != nil || entry != nil && crm.DisputeKindOf(entry) == crm.DisputeWork {
+		entry, err := d.Record(g.Entity, g.Record)
+		if err != nil || entry != nil && entry.Root.IsZero() && entry.Territory != crm.Shared {
 			return entry, err
 		}
 	}

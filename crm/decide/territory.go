@@ -64,7 +64,7 @@ func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
 	if !d.env.AtMaster {
 		return d.env.Home, nil
 	}
-	if entry, err := appliedWork(d); err != nil {
+	if entry, err := appliedEntry(d); err != nil {
 		return 0, err
 	} else if entry != nil { // it is in the home territory of the branch that did the work
 		return entry.Territory, nil
