@@ -19,6 +19,7 @@ const (
 	DisputeDeleted DisputeKind = "deleted" // edits of a deleted record
 	DisputeMoved   DisputeKind = "moved"   // a node's edits of an account that its site no longer holds
 	DisputeWork    DisputeKind = "work"    // a node's edits by a user who lost access, and those that depend on them
+	DisputeBlocked DisputeKind = "blocked" // a node's edits of a record that one rule, field definition or issued document blocks
 	DisputeNotice  DisputeKind = "notice"  // notices to one author about another dispute
 )
 

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -291,5 +292,68 @@ func TestDismissal_ImportRemainsAnImport(t *testing.T) {
 		must(c, decideDispute(c.T, c.manager.Client, openDisputes(c.T, c.manager.Client, 1)[0], "apply"))
 		c.wantState("A=; 0 open")
 		c.hq.WantCount(c.T, "invoice", "imported == true", 1)
+	})
+}
+
+func TestDispute_NewRuleIsOneItemPerRecord(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		old := c.account("Old")
+		c.offline(func() {
+			added := c.branch.Create(c.T, "account", api.Fields{"name": "New", "description": "draft"})
+			for i := range 3 {
+				c.set(c.branch, old, "description", fmt.Sprint("draft ", i))
+				c.set(c.branch, added, "description", fmt.Sprint("draft ", i))
+			}
+			sellRope(c.T, c.manager, c.manager, added)
+			c.hq.Create(c.T, "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation", "expression": `description == "final"`, "message": "no"})
+		})
+		for _, item := range openDisputes(c.T, c.manager.Client, 2) {
+			c.want(fmt.Sprintf("%s %s %s", item.Code, item.Entity, item.Ops[0].Fields["description"]), `rule account "draft 2"`)
+			servertest.WantCode(c.T, decideDispute(c.T, c.hq.Client, item, "apply"), crm.CodeRule)
+			c.ok(c.hq.Client.Reviews().Apply(c.Context(), item.ID, api.Fields{"description": "final"}, 0))
+		}
+		c.wantState("New=final Old=final; 0 open")
+		c.branch.WantColumn(c.T, "invoice", `payment_status == "paid"`, "number", "INV-LISBON-000001")
+	})
+}
+
+func TestDispute_ChangedFieldIsOneItem(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		setOptions := func(options string) {
+			var spec schemadiff.Spec
+			const text = `{"entities": [{"name": "account", "fields": [{"name": "band", "kind": "choice", "options": [%s]}]}]}`
+			must(c, json.Unmarshal(fmt.Appendf(nil, text, options), &spec))
+			c.ok(c.hq.Client.Schema().Apply(c.Context(), spec, false))
+		}
+		setOptions(`{"value": "a"}, {"value": "b"}, {"value": "c"}`)
+		id := c.account("A")
+		c.offline(func() {
+			for _, band := range []string{"a", "b", "a"} {
+				c.set(c.branch, id, "band", band)
+			}
+			setOptions(`{"value": "c"}`)
+		})
+		c.ok(c.reviews.Apply(c.Context(), openDisputes(c.T, c.manager.Client, 1)[0].ID, api.Fields{"band": "c"}, 0))
+		c.wantState("A=; 0 open")
+		c.hq.WantCount(c.T, "account", `band == "c"`, 1)
+	})
+}
+
+func TestDispute_IssuedDocumentIsOneItem(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		invoice := c.manager.add(c.T, "invoice", api.Fields{"account": c.account("A"), "invoice_date": "2026-03-02", "currency": "EUR"})
+		rope := api.Fields{"invoice": invoice, "description": "Rope", "quantity": "1", "unit_price": "10 EUR"}
+		line := c.manager.add(c.T, "invoice_line", rope)
+		c.offline(func() {
+			for _, id := range []string{line, line, c.manager.add(c.T, "invoice_line", rope)} {
+				c.branch.Patch(c.T, "invoice_line", id, api.Fields{"quantity": "5"})
+			}
+			c.hq.Patch(c.T, "invoice", invoice, api.Fields{"status": "issued"})
+		})
+		item := openDisputes(c.T, c.manager.Client, 1)[0]
+		c.want(fmt.Sprint(len(item.Ops), item.Actions), "2 [void dismiss]")
+		must(c, decideDispute(c.T, c.manager.Client, item, "void"))
+		c.wantState("A=; 0 open")
+		c.hq.WantColumn(c.T, "invoice", "", "status", "void")
 	})
 }

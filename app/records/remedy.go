@@ -71,6 +71,30 @@ func relatedRecord(rd *app.Reader, entity, id string) (out api.RelatedRecord, ok
 	return api.RelatedRecord{Entity: entity, Record: id, Title: e.TitleOf(rec), Deleted: rec.Deleted}, true, nil
 }
 
+// planRemedy returns the edits that apply a remedy and close the item.
+func planRemedy(rd *app.Reader, d *dispute, req api.ResolveRequest) ([]crm.Request, error) {
+	item, err := reviewOf(rd, d.entries[0])
+	switch {
+	case err != nil:
+		return nil, err
+	case item.Status != "open":
+		return nil, closedError(item)
+	case len(item.Actions) == 0:
+		return nil, rd.PrecheckOps([]crm.Op{closingOp(rd, d.entries[0], "dismiss")}) // the error explains why there are no actions
+	case !slices.Contains(item.Actions, req.Action):
+		return nil, app.Invalid("action", "%q is not one of: %s", app.Truncate(req.Action), strings.Join(item.Actions, ", "))
+	}
+	remedy, err := chooseRemedy(item, req)
+	if err != nil {
+		return nil, err
+	}
+	var ed app.Edit
+	if err := reapplyRejectedOps(rd, api.ReviewItem{Ops: remedy.Ops}, &ed); err != nil {
+		return nil, err
+	}
+	return d.closingEdits(rd, req.Action, "", ed.Ops)
+}
+
 // chooseRemedy returns the item's remedy that the request names. The request may omit the record if only
 // one remedy has the action.
 func chooseRemedy(item api.ReviewItem, req api.ResolveRequest) (api.Remedy, error) {

@@ -195,63 +195,50 @@ func Resolve(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, er
 	if in.Body.Value != "" && in.Body.Action != "use_other" {
 		return app.Written{}, app.Invalid("value", "a value can be chosen only with the use_other action")
 	}
-	if slices.Contains([]string{"use_other", "keep_current", "dismiss"}, in.Body.Action) {
+	if in.Body.Action != "apply" {
 		return closeItem(ctx, c, in)
 	}
-	resolve := func(rd *app.Reader, id crm.RecordID, ed *app.Edit) error {
-		body := in.Body
-		if id != in.ID {
-			body = api.ResolveRequest{Action: "apply"}
-		}
-		e, rec, err := app.LiveRecord(rd.Reader, "review", id)
+	fields := maps.Collect(in.Body.Fields.JSON())
+	var corrected string // the record that gets the fields
+	return reapply(ctx, c, in.ID, func(rd *app.Reader, id crm.RecordID, ed *app.Edit) error {
+		_, entry, err := app.LiveRecord(rd.Reader, "review", id)
 		if err != nil {
 			return err
 		}
-		return buildResolutionEdit(rd, e, rec, body, ed)
-	}
-	if in.Body.Action == "apply" {
-		return reapply(ctx, c, in.ID, resolve)
-	}
-	return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) error { return resolve(rd, in.ID, ed) })
+		isBlocked, subject := crm.DisputeKindOf(entry) == crm.DisputeBlocked, entry.Value(crm.ReviewRecord).Str()
+		isShown := isBlocked && corrected == "" || !isBlocked && id == in.ID
+		if isShown {
+			corrected = subject
+		}
+		savesAgain := isBlocked && subject == corrected && indexOfSave(parseReviewOps(entry.Value(crm.ReviewOps).Str()), subject) >= 0
+		if isShown || savesAgain {
+			return buildApplyEdit(rd, entry, fields, ed)
+		}
+		return buildApplyEdit(rd, entry, nil, ed)
+	})
 }
 
-func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, req api.ResolveRequest, ed *app.Edit) error {
-	action, fields := req.Action, maps.Collect(req.Fields.JSON())
-	item, err := reviewOf(rd, rec)
-	if err != nil {
-		return err
-	}
-	if item.Status != "open" {
-		return closedError(item)
-	}
-	if len(item.Actions) == 0 {
-		return rd.PrecheckOps([]crm.Op{closingOp(rd, rec, "dismiss")}) // the error explains why there are no actions
-	}
-	isRemedy := slices.ContainsFunc(item.Remedies, func(r api.Remedy) bool { return r.Action == action })
-	if isRemedy {
-		remedy, err := chooseRemedy(item, req)
-		if err != nil {
-			return err
-		}
-		item.Ops = remedy.Ops
-	}
+// buildApplyEdit builds the edit that applies and closes an entry. fields are corrections of the entry's record.
+func buildApplyEdit(rd *app.Reader, entry *crm.Record, fields map[string]json.RawMessage, ed *app.Edit) error {
+	item, err := reviewOf(rd, entry)
 	switch {
-	case action == "apply", isRemedy:
-		if err = overrideRejectedFields(rd.Schema(), &item, fields); err == nil {
-			err = reapplyRejectedOps(rd, item, ed)
-		}
-	default:
-		err = app.Invalid("action", "%q is not one of: %s", app.Truncate(action), strings.Join(item.Actions, ", "))
+	case err != nil:
+		return err
+	case item.Status != "open":
+		return closedError(item)
+	case len(item.Actions) == 0:
+		return rd.PrecheckOps([]crm.Op{closingOp(rd, entry, "dismiss")}) // the error explains why there are no actions
 	}
-	if err != nil {
+	if err := overrideRejectedFields(rd.Schema(), &item, fields); err != nil {
 		return err
 	}
-	if ed.Intent = "review." + action; action == "apply" {
-		ed.Intent = crm.ApplyIntent(item.Intent)
+	if err := reapplyRejectedOps(rd, item, ed); err != nil {
+		return err
 	}
-	ed.Ops = append(ed.Ops, closingOp(rd, rec, action))
-	ed.Guards = append(ed.Guards, openGuard(rec.ID))
-	ed.AddToResult(e, rec.ID)
+	ed.Intent = crm.ApplyIntent(item.Intent)
+	ed.Ops = append(ed.Ops, closingOp(rd, entry, "apply"))
+	ed.Guards = append(ed.Guards, openGuard(entry.ID))
+	ed.Result.Records = append(ed.Result.Records, entry.Ref())
 	return nil
 }
 
@@ -268,7 +255,11 @@ func closeItem(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, 
 			if edits, err = planClosing(rd, in); err != nil {
 				return err
 			}
-			records = slices.Compact([]crm.RecordRef{edits[0].Ops[0].Ref(), {Entity: crm.EntityReview, ID: in.ID}})
+			for _, op := range edits[0].Ops {
+				if op.Entity != crm.EntityReview || op.Record == in.ID {
+					records = append(records, op.Ref())
+				}
+			}
 		}
 		ed.Intent, ed.Ops, ed.Guards, edits = edits[0].Intent, edits[0].Ops, edits[0].Guards, edits[1:]
 		ed.Result = crm.Result{Records: records, HasMoreEdits: len(edits) > 0}
@@ -280,6 +271,9 @@ func planClosing(rd *app.Reader, in ResolveInput) ([]crm.Request, error) {
 	d, err := (&reviewQueue{Reader: rd}).disputeByID(in.ID)
 	if err != nil {
 		return nil, err
+	}
+	if !slices.Contains([]string{"use_other", "keep_current", "dismiss"}, in.Body.Action) {
+		return planRemedy(rd, d, in.Body)
 	}
 	item, err := reviewOf(rd, newest(d.entries))
 	chosen := slices.IndexFunc(d.others, func(v api.ReviewValue) bool { return v.ID == in.Body.Value })
@@ -312,7 +306,7 @@ func overrideRejectedFields(schema *crm.Schema, item *api.ReviewItem, fields map
 	if len(fields) == 0 {
 		return nil
 	}
-	i := slices.IndexFunc(item.Ops, func(op crm.OpJSON) bool { return op.Record == item.Record && (op.Op == "create" || op.Op == "patch") })
+	i := indexOfSave(item.Ops, item.Record)
 	if i < 0 {
 		return app.Invalid("fields", "the rejected edit sets no fields of %s %s; apply it without changes", item.Entity, item.Record)
 	}

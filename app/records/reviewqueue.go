@@ -278,9 +278,9 @@ func authorsOf(entry *crm.Record) []crm.Side {
 	return out
 }
 
-// kindOfEntry returns the kind under which an entry is listed. Held work includes the edits that it caused to be rejected.
+// kindOfEntry returns the kind under which an entry is listed. The edits that depend on a held edit count as held.
 func kindOfEntry(entry *crm.Record) string {
-	if crm.DisputeKindOf(entry) == crm.DisputeWork {
+	if kind := crm.DisputeKindOf(entry); kind == crm.DisputeWork || kind == crm.DisputeBlocked {
 		return "parked"
 	}
 	return entry.Value(crm.ReviewKind).Str()

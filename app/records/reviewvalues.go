@@ -209,7 +209,7 @@ func (d *dispute) closingEdits(rd *app.Reader, action, decision string, ops []cr
 		if decision != "" {
 			op.Cells = append(op.Cells, crm.Input{Field: crm.ReviewDecision, Value: crm.TextValue(decision)})
 		}
-		if err := rd.PrecheckOps([]crm.Op{op}); err == nil {
+		if err := rd.PrecheckOps(append(slices.Clip(ops), op)); err == nil {
 			closing = append(closing, op)
 		} else if closing == nil || crm.CodeOf(err) != crm.CodeForbidden {
 			return nil, err

@@ -17,6 +17,14 @@ func (rl *reviewList) joinDispute(entry *crm.Record, kind crm.DisputeKind) {
 	rl.setField(entry, crm.ReviewDispute, kind.Key(subjectRefOf(entry), entry.Value(crm.ReviewField).Str()))
 }
 
+// joinBlocked groups entry with the node's other edits of r that are held for the same cause. The batch of an import
+// remains an item by itself, because the import retries its rows.
+func (rl *reviewList) joinBlocked(entry, r *crm.Record, cause string) {
+	if !crm.IsImportIntent(rl.m.Intent) {
+		rl.setField(entry, crm.ReviewDispute, crm.DisputeBlocked.Key(uint64(rl.m.Node), uint64(r.Entity), r.ID, cause))
+	}
+}
+
 // markRepairable lets later edits find an entry that they can repair, without reading the record's other entries.
 func (rl *reviewList) markRepairable(entry *crm.Record) {
 	if !entry.Value(crm.ReviewInvariant).IsNull() || offersOnly(entry, crm.OpRestore) || offersOnly(entry, crm.OpDelete) {
@@ -26,7 +34,7 @@ func (rl *reviewList) markRepairable(entry *crm.Record) {
 
 // groupRejection adds the entry of a branch's refused edit to the dispute that caused the refusal, if there is one.
 func groupRejection(d *decider, entry *crm.Record, rej *rejection) error {
-	if d.env.AtMaster || rej.held || !changesOnlyBusinessData(d) {
+	if d.env.AtMaster || !changesOnlyBusinessData(d) {
 		return nil
 	}
 	cause, err := causeOf(d, rej)
@@ -47,10 +55,16 @@ func groupRejection(d *decider, entry *crm.Record, rej *rejection) error {
 	switch {
 	case cause != nil && crm.DisputeKindOf(cause) == crm.DisputeWork:
 		d.setField(entry, crm.ReviewDispute, cause.Value(crm.ReviewDispute))
-	case dismissed, rej.shouldPark() && rej.rule.Name == PermissionsRule:
+	case dismissed, rej.shouldPark() && rej.rule != nil && rej.rule.Name == PermissionsRule:
 		d.setField(entry, crm.ReviewDispute, crm.WorkKey(d.m.Node, d.m.Actor))
 	case rej.reason.Code == crm.CodeDeleted && len(d.m.Ops) == 1:
 		d.joinDispute(entry, crm.DisputeDeleted)
+	case cause != nil && crm.DisputeKindOf(cause) == crm.DisputeBlocked && cause.Root == entry.Root:
+		d.setField(entry, crm.ReviewDispute, cause.Value(crm.ReviewDispute))
+	case rej.held:
+		d.joinBlocked(entry, rej.record, "issued")
+	case rej.shouldPark() && rej.record != nil:
+		d.joinBlocked(entry, rej.record, "rule "+rej.rule.Name)
 	}
 	return err
 }

@@ -68,6 +68,9 @@ func (d *decider) handleInvalidValue(i int, r *crm.Record, f *crm.Field, op *crm
 	}
 	d.completeReview(n, rej.reason.Code, message, crm.Value{}, crm.Value{})
 	d.setField(n, crm.ReviewOps, d.reviewOpsValue([]crm.Op{retryOp}))
+	if e.IsBusinessData() && f.Kind != crm.Link && f.Name != territoryField { // see namesOnlyHeldRecords
+		d.joinBlocked(n, r, "field "+f.Name)
+	}
 	return nil
 }
 

@@ -20,13 +20,13 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
   const resolve = useResolveReview(item.id);
   const userName = useUserName();
   const invalidField =
-    (item.kind === "rejected" || item.code === "invalid") && entity && !item.work
+    (item.kind === "rejected" || item.code === "invalid" || item.code === "rule") && entity && !item.work
       ? rejectedField(item, entity)
       : undefined;
   const submittedFields = item.ops?.find((op) => op.record === item.record)?.fields ?? {};
   const [typed, setTyped] = useState<InputValue>();
   const record = useItem(item.entity ?? "", (invalidField?.within && item.title && item.record) || "").data;
-  const needsChoice = item.kind === "parked" && invalidField?.source !== undefined; // the submitted setting is gone
+  const needsChoice = item.kind === "parked" && item.code === "invalid" && invalidField?.source !== undefined; // the submitted setting is gone
   const value =
     typed ?? (invalidField && !needsChoice ? toInputValue(invalidField, submittedFields[invalidField.name]) : null);
   const title =
@@ -40,12 +40,14 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
   const showsChoice = field && item.current && actions.includes("keep_current"); // "dismiss" would do the same
   const choices = actions.filter((action) => action === "apply" || (action === "dismiss" && !showsChoice));
   const description = describeReview(item, entity, userName);
+  // A later save may have supplied the value that the first one lacks.
+  const sendsValue = typed !== undefined || (item.code === "rule" && item.dependents && value && invalidField?.kind !== "encrypted");
   const applyAction = (action: ReviewAction) =>
     resolve.mutate({
       action,
       fields:
-        invalidField && action === "apply" && typed !== undefined
-          ? { [invalidField.name]: toApiValue(invalidField, typed) }
+        invalidField && action === "apply" && sendsValue
+          ? { [invalidField.name]: toApiValue(invalidField, value) }
           : undefined,
     });
   return (
@@ -70,7 +72,8 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
         <Text style={{ overflowWrap: "anywhere" }}>{description}</Text>
         {!item.lost && !item.work && <Origin actor={item.actor} site={item.site} at={item.created_at} />}
         {field && (item.kept || item.lost) && <Values item={item} field={field} />}
-        {item.work ? <OfflineWork work={item.work} /> : item.kind !== "duplicate" && <HeldOps ops={item.ops ?? []} />}
+        {item.work && <OfflineWork work={item.work} />}
+        {item.kind !== "duplicate" && <HeldOps ops={item.ops ?? []} />}
         {invalidField && actions.includes("apply") && (
           <Input
             field={inGroup(invalidField, { ...record, ...submittedFields })}
@@ -80,7 +83,7 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
           />
         )}
         <Remedies item={item} />
-        {item.dependents && !item.work ? (
+        {item.dependents && !item.work && actions.includes("apply") ? (
           <Text size="sm">
             {i18n.t(
               "{n, plural, one {# later edit depends on this one and is saved with it.} other {# later edits depend on this one and are saved with it.}}",
