@@ -180,3 +180,34 @@ func TestUndo_KeepsARecordWithAnotherUsersFile(t *testing.T) {
 		hq.WantColumn(t, "lead", "", "last_name", "Used")
 	})
 }
+
+func TestUndo_KeepsARecordWithAHiddenChange(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, since := servertest.NewMaster(t), time.Now().Add(-time.Hour)
+		hq.Create(t, "role", api.Fields{"name": "intern"})
+		hq.Create(t, "permission", api.Fields{"role": "intern", "entity": "*", "read": "all", "create": "all", "edit": "all"})
+		hq.Create(t, "permission", api.Fields{"role": "intern", "entity": "lead",
+			"read": "all", "create": "all", "edit": "all", "delete": "all", "hidden": []string{"description"}})
+		ben := author{t, hq.ClientOf(t, hq.Create(t, "user", api.Fields{"name": "Ben", "email": "ben@example.com", "roles": []string{"intern"}}))}
+		ben.create("lead", api.Fields{"last_name": "Unwanted"})
+		hq.Patch(t, "lead", ben.create("lead", api.Fields{"last_name": "Used"}), api.Fields{"description": "Confidential"})
+		servertest.RunMassUpdate(t, ben.Client, api.MassUpdate{Verb: api.MassUndo, By: "ben@example.com", Since: since})
+		hq.WantColumn(t, "lead", "", "last_name", "Used")
+	})
+}
+
+func TestUndo_ChangesOfARevokedAPIKey(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, since := servertest.NewMaster(t), time.Now().Add(-time.Hour)
+		lead := hq.Create(t, "lead", api.Fields{"last_name": "Right"})
+		key := hq.Create(t, "service_account", api.Fields{"name": "webshop", "roles": []string{"admin"}})
+		token, err := hq.Client.Users().CreateToken(t.Context(), "service_account", key)
+		must(t, err)
+		shop := author{t, &client.Client{BaseURL: hq.Client.BaseURL, HTTP: hq.Client.HTTP, Token: token.Token}}
+		shop.patch("lead", lead, api.Fields{"last_name": "Wrong"})
+		shop.create("lead", api.Fields{"last_name": "Unwanted"})
+		author{t, hq.Client}.remove("service_account", key)
+		servertest.RunMassUpdate(t, hq.Client, api.MassUpdate{Verb: api.MassUndo, By: "webshop", Since: since})
+		hq.WantColumn(t, "lead", "", "last_name", "Right")
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -236,7 +237,7 @@ func TestDispute_MovedAccountHidesNoWiderEdit(t *testing.T) {
 func TestReviews_UnreadEditStaysInItsTerritories(t *testing.T) {
 	for _, dismissed := range []bool{true, false} { // the edit is in a dispute, or depends on a rejected edit
 		servertest.InVirtualTime(t, func(t *testing.T) {
-			hq := servertest.NewMaster(t)
+			hq, _ := servertest.NewPair(t)
 			pusher := hq.AddPusher(t, "lisbon")
 			_, err := hq.Client.Territories().Add(t.Context(), "north", "North", 0)
 			must(t, err)
@@ -269,7 +270,8 @@ func TestReviews_HeldImportIsApplied(t *testing.T) {
 		c.offline(func() {
 			rows := "external_id,name,description\nA,A,good\nB,B,bad\nC,C,good\n"
 			job = servertest.ImportCSV(c.T, c.branch.Jobs(), api.ImportSpec{Entity: "account"}, rows)
-			rule = c.hq.Create(c.T, "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation", "expression": `description != "bad"`, "message": "no"})
+			rule = c.hq.Create(c.T, "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation",
+				"expression": `description != "bad"`, "message": "no"})
 		})
 		servertest.AwaitJob(c.T, c.branch.Jobs(), job.ID)
 		c.wantState("A=good C=good; 1 open")
@@ -305,7 +307,8 @@ func TestDispute_NewRuleIsOneItemPerRecord(t *testing.T) {
 				c.set(c.branch, added, "description", fmt.Sprint("draft ", i))
 			}
 			sellRope(c.T, c.manager, c.manager, added)
-			c.hq.Create(c.T, "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation", "expression": `description == "final"`, "message": "no"})
+			c.hq.Create(c.T, "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation",
+				"expression": `description == "final"`, "message": "no"})
 		})
 		for _, item := range openDisputes(c.T, c.manager.Client, 2) {
 			c.want(fmt.Sprintf("%s %s %s", item.Code, item.Entity, item.Ops[0].Fields["description"]), `rule account "draft 2"`)
@@ -355,5 +358,50 @@ func TestDispute_IssuedDocumentIsOneItem(t *testing.T) {
 		must(c, decideDispute(c.T, c.manager.Client, item, "void"))
 		c.wantState("A=; 0 open")
 		c.hq.WantColumn(c.T, "invoice", "", "status", "void")
+	})
+}
+
+func TestDispute_AmongSeveralBranches(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		id, porto := c.account("A"), c.hq.AddBranch(c.T, "porto", "iberia")
+		c.offline(func() {
+			porto.Sync(c.T, c.hq)
+			porto.Disconnect(c.T)
+			for i := range 3 {
+				c.set(porto, id, "description", fmt.Sprint("porto", i))
+				c.set(c.branch, id, "description", fmt.Sprint("lisbon", i))
+			}
+			c.set(c.hq, id, "description", "hq")
+		})
+		porto.Reconnect(c.T)
+		porto.Sync(c.T, c.hq)
+		c.wantState("A=hq; 1 open")
+		c.want(fmt.Sprint(c.page(client.ReviewQuery{}).Items[0].OtherCount), "6")
+		for _, site := range []string{"porto", "lisbon"} {
+			p := c.preview(client.ReviewChoice{Use: site}, "1 0 0 0")
+			c.ok(c.reviews.Decide(c.Context(), p))
+			c.wantState("A=" + site + "2; 0 open")
+			c.ok(c.reviews.Undo(c.Context(), p.Decision))
+			c.wantState("A=hq; 1 open")
+		}
+	})
+}
+
+func TestDispute_ErasureReachesEveryEntry(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		lead := c.branch.Create(c.T, "lead", api.Fields{"first_name": "Ysolde", "last_name": "Quennell"})
+		c.offline(func() {
+			for i := range crm.MaxOps + 1 {
+				c.branch.Patch(c.T, "lead", lead, api.Fields{"description": fmt.Sprint("Xylophonist ", i)})
+			}
+			servertest.PassTime(time.Second)
+			c.hq.Patch(c.T, "lead", lead, api.Fields{"description": "Reviewed"})
+		})
+		const hasValue = `lost.contains("Xylophonist")`
+		c.branch.WantCount(c.T, "review", hasValue, crm.MaxOps+1)
+		c.ok(c.hq.Client.Privacy().Erase(c.Context(), api.ErasureRequest{Records: []string{"lead:" + lead}, Reason: "request"}))
+		c.wantState("; 0 open")
+		c.hq.WantCount(c.T, "review", hasValue, 0)
+		c.branch.WantCount(c.T, "review", hasValue, 0)
 	})
 }

@@ -129,3 +129,46 @@ test("a manager resolves 300 mixed conflicts in at most 20 clicks, and undoes th
   await button("Next").click();
   await page.getByText("Page 2 of 12").waitFor();
 });
+
+test("a manager accepts a dismissed user's work, and is warned of a final status", async ({ browser }) => {
+  const [cluster, stop] = await startCluster(1, 1);
+  onTestFinished(stop);
+  await cluster.run("m1", "review", "resolve", "--dismiss-all");
+  await cluster.addUser("mia@example.com", "Mia Manager", "--role", "manager", "--site", "sydney");
+  await cluster.addUser("ivo@example.com", "Ivo Leaver", "--role", "manager", "--site", "sydney");
+  const [account, order, lead] = [crypto.randomUUID(), crypto.randomUUID(), crypto.randomUUID()];
+  const save = (side: Side, op: string, entity: string, record: unknown, fields: object) =>
+    cluster.send(side, "POST", "mutations", { ops: [{ op, entity, record, fields }] });
+  await save("m1", "create", "account", account, { name: "Harbor Supply", territory: "sydney" });
+  await save("m1", "create", "order", order, { account, order_date: "2026-03-02", status: "open" });
+  await save("m1", "create", "lead", lead, { last_name: "Varga", first_name: "Old", territory: "sydney" });
+  await cluster.waitForSync();
+  const ivo = await signIn(browser, cluster.at("sydney"), "ivo@example.com");
+  await cluster.run("m1", "wan", "cut", "sydney");
+  await ivo.goto(`/app/lead/${lead}`);
+  await ivo.locator("#edit-first_name").click();
+  await ivo.getByRole("textbox", { name: "First name" }).fill("Ilona");
+  await ivo.keyboard.press("Enter");
+  await ivo.getByText("Saved locally").first().waitFor();
+  await ivo.context().close();
+  const [user] = await cluster.list("m1", "user", 'email == "ivo@example.com"');
+  await save("m1", "patch", "user", user?.id, { active: false });
+  await save("m1", "patch", "order", order, { status: "confirmed" }); // it cannot become open again
+  for (const status of ["on_hold", "open"]) await save("sydney", "patch", "order", order, { status });
+  await cluster.run("m1", "wan", "heal", "sydney");
+  await cluster.waitForSync();
+
+  const page = await signIn(browser, cluster.at("sydney"), "mia@example.com");
+  await page.getByRole("link", { name: /^Needs review/ }).click();
+  const card = page.getByRole("article", { name: /^Ivo Leaver lost access, but made 1 change at Sydney/ });
+  await card.getByText("First name: Ilona (now: Old)").waitFor();
+  expect(await axeViolations(page)).toEqual([]);
+  await page.getByRole("button", { name: "Use head office’s values" }).click();
+  await page.getByRole("checkbox", { name: /^Also replace values/ }).check();
+  await page.getByRole("region", { name: "Cannot be undone" }).getByText("Confirmed").waitFor();
+  await page.getByRole("button", { name: "Cancel" }).click();
+  await card.getByRole("button", { name: "Accept this work" }).click();
+  await card.waitFor({ state: "detached" });
+  await cluster.waitForSync();
+  expect(await cluster.list("m1", "lead", 'first_name == "Ilona" && last_name == "Varga"')).toHaveLength(1);
+});

@@ -41,7 +41,8 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
   const choices = actions.filter((action) => action === "apply" || (action === "dismiss" && !showsChoice));
   const description = describeReview(item, entity, userName);
   // A later save may have supplied the value that the first one lacks.
-  const sendsValue = typed !== undefined || (item.code === "rule" && item.dependents && value && invalidField?.kind !== "encrypted");
+  const sendsValue =
+    typed !== undefined || (item.code === "rule" && item.dependents && value && invalidField?.kind !== "encrypted");
   const applyAction = (action: ReviewAction) =>
     resolve.mutate({
       action,
