@@ -302,3 +302,23 @@ func TestReviews_TenThousandItems(t *testing.T) {
 	within(time.Second, "decisions", func() { c.ok(c.reviews.Decisions(t.Context())) })
 	within(3*time.Minute, "undo", func() { c.want(c.outcome(c.reviews.Undo(t.Context(), p.Decision)), "10000") })
 }
+
+func TestReviews_AcceptedWorkConflictsAsItsAuthors(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		ivo, ben := addColleague(c.T, c.hq, c.branch, "ivo", "manager"), addColleague(c.T, c.hq, c.hq, "ben", "admin")
+		a, b := c.account("A"), c.account("B")
+		c.offline(func() {
+			for _, id := range []string{a, b} {
+				must(c, ivo.patch(c.T, "account", id, api.Fields{"description": "ivo"}))
+			}
+			c.set(c.hq, a, "description", "hq")
+			must(c, ben.patch(c.T, "account", b, api.Fields{"description": "mistake"}))
+			servertest.RunMassUpdate(c.T, c.hq.Client, api.MassUpdate{Verb: api.MassUndo, By: "ben@example.com", Since: time.Now().Add(-time.Hour)})
+			c.hq.Patch(c.T, "user", ivo.id, api.Fields{"active": false})
+		})
+		must(c, decideDispute(c.T, c.hq.Client, openDisputes(c.T, c.hq.Client, 1)[0], "apply"))
+		c.wantState("A=ivo B=ivo; 1 open")
+		current := c.page(client.ReviewQuery{}).Items[0].Current
+		c.want(current.Actor+" "+current.Site, "ivo@example.com lisbon")
+	})
+}

@@ -246,10 +246,18 @@ func (r *reapplication) otherCells(rd *app.Reader, op *crm.Op) ([]crm.Cell, erro
 	if rec == nil || before == nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(slices.Clone(rec.Cells), func(c crm.Cell) bool {
+	cells := slices.DeleteFunc(slices.Clone(rec.Cells), func(c crm.Cell) bool {
 		old := before.Cell(c.Field)
 		return old == nil || editOf(old.Stamp) != editOf(c.Stamp) || c.Stamp.Derived() || r.applied[editOf(c.Stamp)]
-	}), nil
+	})
+	original, err := withOriginalStamps(rd, op.Ref()) // a change that was undone causes no conflict
+	if err != nil {
+		return nil, err
+	}
+	for i, c := range cells {
+		cells[i].Stamp = cmp.Or(original.Cell(c.Field), &c).Stamp
+	}
+	return cells, nil
 }
 
 // explain extends the error of a dependent edit to say which item failed and that the requested item was

@@ -118,17 +118,9 @@ func latestValueFirst(a, b api.ReviewValue) int { return b.At.Compare(a.At) }
 // setCurrent reads the field's value. It attributes the value to the edit that entered it, not to an undo that
 // brought it back.
 func (q *reviewQueue) setCurrent(d *dispute) error {
-	unscoped := q.Unscoped() // a role that hides fields also hides the undo log
-	rec, err := unscoped.Record(d.record.Entity, d.record.ID)
+	rec, err := withOriginalStamps(q.Reader, d.record.Ref())
 	if err != nil {
 		return err
-	}
-	if rec.UndoLog() != "" {
-		past, err := unscoped.History(rec)
-		if err != nil {
-			return err
-		}
-		rec = history.WithOriginalStamps(rec, past)
 	}
 	cell := cmp.Or(rec.Cell(d.field.ID), new(crm.Cell))
 	raw, err := d.field.Display(cell.Value).MarshalJSON()
@@ -233,4 +225,15 @@ func splitEdit(intent string, ops, entryOps []crm.Op) (edits []crm.Request) {
 
 func openGuard(entry crm.RecordID) crm.Guard {
 	return crm.Guard{Kind: crm.GuardEquals, Entity: crm.EntityReview, Record: entry, Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")}
+}
+
+// withOriginalStamps returns the unscoped record, which must exist, with [history.WithOriginalStamps].
+func withOriginalStamps(rd *app.Reader, ref crm.RecordRef) (*crm.Record, error) {
+	unscoped := rd.Unscoped() // a role that hides fields also hides the undo log
+	rec, err := unscoped.Record(ref.Entity, ref.ID)
+	if err != nil || rec.UndoLog() == "" {
+		return rec, err
+	}
+	past, err := unscoped.History(rec)
+	return history.WithOriginalStamps(rec, past), err
 }

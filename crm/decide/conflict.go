@@ -138,14 +138,18 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	case claims && !closes && !cur.Value.IsNull():
 		return loseClaim(d, i, e, r, f, v, op)
 	}
+	entered, err := enteredStamp(d)
+	if err != nil {
+		return err
+	}
 	overrides := overridesAutomation(d, cur)
 	if f.ConflictPolicy() == crm.Review && !overrides && !d.builtins.Field(e, f).Monotonic {
 		item := d.newFieldReview("parked", i, e, r, f, op)
 		message := fmt.Sprintf("%s of %s was changed by someone else; your change needs review", f.Label, e.TitleOf(r))
-		d.completeReview(item, crm.CodeConflict, message, conflictSide(f, cur.Value, cur.Stamp), conflictSide(f, v, d.stamp))
+		d.completeReview(item, crm.CodeConflict, message, conflictSide(f, cur.Value, cur.Stamp), conflictSide(f, v, entered))
 		return nil
 	}
-	kept, lost := cur.Stamp, d.stamp
+	lost, keptBy, lostBy := d.stamp, cur.Stamp, entered
 	keptValue, lostValue := cur.Value, v
 	wins := overrides || f.ConflictPolicy() == crm.Transition && sourceTimeOf(op).IsNull() || isLater(d, r, &cur, op)
 	if d.builtins.Field(e, f).Monotonic {
@@ -161,7 +165,8 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 		wins, winner = stricter, "stricter value"
 	}
 	if wins {
-		kept, lost, keptValue, lostValue = lost, kept, lostValue, keptValue
+		lost, keptValue, lostValue = cur.Stamp, lostValue, keptValue
+		keptBy, lostBy = lostBy, keptBy
 		d.put(r, f.ID, v)
 	}
 	if d.redirectMerge != nil { // the merge would have kept both values if it had come later
@@ -174,7 +179,7 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 		message = fmt.Sprintf("An automation changed the %s field of %s before a user's edit arrived; the user's value was kept",
 			f.Label, e.TitleOf(r))
 	}
-	d.completeReview(n, crm.CodeConflict, message, conflictSide(f, keptValue, kept), conflictSide(f, lostValue, lost))
+	d.completeReview(n, crm.CodeConflict, message, conflictSide(f, keptValue, keptBy), conflictSide(f, lostValue, lostBy))
 	d.setLoser(n, lost)
 	d.raiseOutcome(crm.Merged, "", "")
 	return nil

@@ -154,17 +154,24 @@ func isAuthorDismissed(d *decider) (bool, error) {
 	return users.Row(user).Value(field.Active).Equal(crm.BoolValue(false)), err
 }
 
-// appliedEntry returns the entry whose edit the mutation applies, if that entry belongs to no account. Otherwise it
-// returns nil.
+// appliedEntry returns the entry whose edit the mutation applies, or nil.
 func appliedEntry(d *decider) (*crm.Record, error) {
 	for _, g := range d.m.Guards {
-		if g.Entity != crm.EntityReview || !crm.IsApplyIntent(d.m.Intent) {
-			continue
-		}
-		entry, err := d.Record(g.Entity, g.Record)
-		if err != nil || entry != nil && entry.Root.IsZero() && entry.Territory != crm.Shared {
-			return entry, err
+		if g.Entity == crm.EntityReview && crm.IsApplyIntent(d.m.Intent) {
+			return d.Record(g.Entity, g.Record)
 		}
 	}
 	return nil, nil
+}
+
+// enteredStamp says who entered the mutation's values, and where. For a held edit, that is its author and not the
+// reviewer. A branch cannot attribute a value to another node.
+func enteredStamp(d *decider) (crm.Stamp, error) {
+	entry, err := appliedEntry(d)
+	s, node := d.stamp, crm.NodeID(entry.Value(crm.ReviewNode).Int())
+	if entry != nil && (d.env.AtMaster || node == s.Node) {
+		s.Actor, s.Node, s.Seq = entry.Value(crm.ReviewActor).Str(), node, crm.Seq(entry.Value(crm.ReviewSeq).Int())
+		s.HLC = crm.NewHLC(entry.Value(crm.FieldCreatedAt).Int())
+	}
+	return s, err
 }

@@ -66,7 +66,7 @@ func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
 	}
 	if entry, err := appliedEntry(d); err != nil {
 		return 0, err
-	} else if entry != nil { // it is in the home territory of the branch that did the work
+	} else if entry != nil && entry.Root.IsZero() && entry.Territory != crm.Shared { // it is in the home territory of the branch that did the work
 		return entry.Territory, nil
 	}
 	name, isInbound, err := d.env.Business.InboundSite(&Draft{d})
