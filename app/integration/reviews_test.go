@@ -322,3 +322,23 @@ func TestReviews_AcceptedWorkConflictsAsItsAuthors(t *testing.T) {
 		c.want(current.Actor+" "+current.Site, "ivo@example.com lisbon")
 	})
 }
+
+func TestReviewDecision_RestoreWithCollision(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		billed, visited := c.account("Billed"), c.account("Visited")
+		c.offline(func() {
+			sellRope(c.T, c.manager, c.manager, billed)
+			c.branch.Create(c.T, "contact", api.Fields{"last_name": "Reis", "account": visited})
+			for _, id := range []string{billed, visited} {
+				c.set(c.branch, id, "description", "branch")
+				must(c, c.hq.Client.Do(c.Context(), "DELETE", "/api/v1/account/"+id, nil, nil))
+			}
+		})
+		p := c.preview(useBranch, "1 1 0 2")
+		c.want(p.Irreversible.Items[0].Title, "Billed")
+		c.ok(c.reviews.Decide(c.Context(), p))
+		c.wantState("Billed=branch Visited=branch; 0 open")
+		c.want(c.outcome(c.reviews.Undo(c.Context(), p.Decision)), "1 Billed")
+		c.wantState("Billed=branch; 2 open")
+	})
+}

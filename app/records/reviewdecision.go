@@ -287,10 +287,26 @@ func (b *bulkDecision) chooseDeletion(q *reviewQueue, d *dispute, p *itemPlan) e
 	default:
 		var ed app.Edit
 		err := reapplyRejectedOps(q.Reader, api.ReviewItem{Ops: ops}, &ed)
-		p.Ops, p.ops = ops, ed.Ops
+		if p.Ops, p.ops = ops, ed.Ops; err == nil {
+			p.irreversible, err = isRestoreFinal(q.Unscoped(), d.record)
+		}
 		return err
 	}
 	return nil
+}
+
+// isRestoreFinal reports whether the record's deletion collided with documents that would prevent deleting it again.
+func isRestoreFinal(unscoped *store.Reader, rec *crm.Record) (bool, error) {
+	preventsDeletion := func(related string) bool {
+		entity, _, _ := strings.Cut(related, ":")
+		return slices.Contains([]string{"invoice", "credit_note", "payment", "shipment"}, entity)
+	}
+	for entry, err := range crm.ReviewsAbout(unscoped, rec.Ref()) {
+		if err != nil || isOpen(entry) && slices.ContainsFunc(entry.Value(crm.ReviewRelated).Set(), preventsDeletion) {
+			return err == nil, err
+		}
+	}
+	return false, nil
 }
 
 // holdsFile reports whether one of the entries holds the upload of a file, whose content is kept only while it is open.

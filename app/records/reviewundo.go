@@ -107,6 +107,7 @@ func planReopening(rd *app.Reader, decision string, d *dispute, p *itemPlan) err
 	if last.Value(crm.ReviewDecision).Str() != decision { // a concurrent request has undone it
 		return nil
 	}
+	entries := slices.DeleteFunc(d.entries, func(entry *crm.Record) bool { return entry.Value(crm.ReviewDecision).Str() != decision })
 	if action := last.Value(crm.ReviewResolution).Str(); d.record != nil && (action == "use_other" || action == "apply") {
 		past, err := rd.History(d.record)
 		if err != nil {
@@ -122,14 +123,20 @@ func planReopening(rd *app.Reader, decision string, d *dispute, p *itemPlan) err
 			ops[i].BaseVersion = rd.Version(d.record)
 		}
 		p.ops = ops
+		for entry, err := range crm.ReviewsAbout(rd.Reader, d.record.Ref()) { // the collisions that the edit repaired return
+			if err != nil {
+				return err
+			}
+			if c := entry.Cell(crm.ReviewResolution); c != nil && c.Value.Str() == crm.ResolutionRepaired && c.Stamp.Edit() == edit.Edit() {
+				entries = append(entries, entry)
+			}
+		}
 	}
 	cells := []crm.Input{{Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")}, {Field: crm.ReviewResolution}, {Field: crm.ReviewDecision}}
 	var reopening []crm.Op
-	for _, entry := range slices.Backward(d.entries) {
-		if entry.Value(crm.ReviewDecision).Str() == decision {
-			op := crm.Op{Kind: crm.OpPatch, Entity: entry.Entity, Record: entry.ID, BaseVersion: rd.Version(entry), Cells: cells}
-			reopening = append(reopening, op)
-		}
+	for _, entry := range slices.Backward(entries) {
+		op := crm.Op{Kind: crm.OpPatch, Entity: entry.Entity, Record: entry.ID, BaseVersion: rd.Version(entry), Cells: cells}
+		reopening = append(reopening, op)
 	}
 	p.edits = splitEdit("review.undo", p.ops, reopening)
 	return nil
