@@ -219,7 +219,8 @@ func TestReviewDecision_AtTwoSites(t *testing.T) {
 		})
 		c.wantState("Alone=branch Edited=later Other=hq Same=branch; 2 open")
 		c.want(c.page(client.ReviewQuery{Kind: "rejected"}).Items[0].Message, "someone else had already decided this item differently")
-		p := c.preview(client.ReviewChoice{Dismiss: true}, "0 0 2 0")
+		p := c.preview(client.ReviewChoice{Dismiss: true}, "0 0 1 0")
+		c.want(fmt.Sprint(p.Discarded.Total), "1")
 		c.want(c.outcome(c.reviews.Decide(c.Context(), p)), "2")
 		c.wantState("Alone=branch Edited=later Other=hq Same=branch; 0 open")
 	})
@@ -340,5 +341,28 @@ func TestReviewDecision_RestoreWithCollision(t *testing.T) {
 		c.wantState("Billed=branch Visited=branch; 0 open")
 		c.want(c.outcome(c.reviews.Undo(c.Context(), p.Decision)), "1 Billed")
 		c.wantState("Billed=branch; 2 open")
+	})
+}
+
+func TestReviewDecision_RetriesBlockedEdits(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		a, b := c.account("A"), c.account("B")
+		var rule string
+		c.offline(func() {
+			c.set(c.branch, a, "description", "bad")
+			c.set(c.branch, b, "description", "bad")
+			c.set(c.branch, b, "description", "later")
+			sellRope(c.T, c.manager, c.manager, c.manager.add(c.T, "account", api.Fields{"name": "C", "description": "bad"}))
+			rule = c.hq.Create(c.T, "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation",
+				"expression": `description != "bad"`, "message": "no"})
+		})
+		c.want(fmt.Sprint(c.preview(client.ReviewChoice{Dismiss: true}, "0 0 0 0").Discarded.Total), "3")
+		c.preview(useBranch, "0 0 0 3")
+		c.hq.Patch(c.T, "rule", rule, api.Fields{"active": false})
+		c.branch.Sync(c.T, c.hq)
+		c.preview(useHeadOffice, "0 0 0 3")
+		c.want(c.outcome(c.reviews.Decide(c.Context(), c.preview(useBranch, "0 3 0 0"))), "3")
+		c.wantState("A=bad B=later C=bad; 0 open")
+		c.hq.WantCount(c.T, "payment", "", 1)
 	})
 }

@@ -11,11 +11,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// reapply applies the review item with the ID. resolve builds the edit that applies and closes one entry.
-func reapply(
-	ctx context.Context, c *app.Call, id crm.RecordID, resolve func(*app.Reader, crm.RecordID, *app.Edit) error,
-) (app.Written, error) {
-	r := &reapplication{id: id, resolve: resolve}
+// run commits the edits.
+func (r *reapplication) run(ctx context.Context, c *app.Call) (app.Written, error) {
 	var firstRefusal error
 	for {
 		previous := r.current
@@ -48,6 +45,7 @@ var editRefusals = []crm.Code{
 type reapplication struct {
 	id      crm.RecordID                                     // the review item in the request
 	resolve func(*app.Reader, crm.RecordID, *app.Edit) error // builds the edit that applies and closes one item
+	inBulk  bool                                             // the reviewer has not compared the edits with the current values
 	owners  ownerKeeper
 
 	planned   bool
@@ -145,7 +143,7 @@ func (r *reapplication) nextItem(rd *app.Reader, ed *app.Edit) error {
 		return err
 	}
 	ops, closing := ed.Ops[:len(ed.Ops)-1], []crm.Op{ed.Ops[len(ed.Ops)-1]}
-	if crm.DisputeKindOf(r.current) == crm.DisputeWork {
+	if crm.DisputeKindOf(r.current) == crm.DisputeWork || r.inBulk {
 		keepAsDrafts(ops)
 	}
 	unscoped, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())
@@ -202,7 +200,7 @@ func keepAsDrafts(ops []crm.Op) {
 func (r *reapplication) keepConflicts(rd *app.Reader, ops []crm.Op) error {
 	item, kind := r.current, crm.DisputeKindOf(r.current)
 	isMoved := kind == crm.DisputeMoved || item.Value(crm.ReviewCode).Str() == string(crm.CodeTerritory)
-	if kind != crm.DisputeWork && !isMoved && !holdsImport(item) {
+	if kind != crm.DisputeWork && !isMoved && !holdsImport(item) && !r.inBulk {
 		return nil
 	}
 	originals, err := heldOps(rd, item)

@@ -26,12 +26,6 @@ func describeHeld(rd *app.Reader, entries []*crm.Record, item *api.ReviewItem) (
 		return nil
 	case crm.DisputeMoved: // the later entries may only say that they depend on this one
 		item.Code, item.Message = crm.CodeTerritory, first.Value(crm.ReviewMessage).Str()
-	case crm.DisputeBlocked: // the first entry has the reason
-		last := *item
-		if *item, err = reviewOf(rd, first); err != nil {
-			return err
-		}
-		item.ID, item.ETag, item.CreatedAt = last.ID, last.ETag, last.CreatedAt
 	case crm.DisputeWork:
 		if item.Work, err = summarizeWork(rd, entries); err != nil {
 			return err

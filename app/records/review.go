@@ -29,7 +29,8 @@ func (q *reviewQueue) describe(entries []*crm.Record) (api.ReviewItem, error) {
 	if err != nil {
 		return api.ReviewItem{}, err
 	}
-	item, err := reviewOf(rd, rec)
+	item, err := reviewOf(rd, shownEntry(entries))
+	item.ID, item.ETag = rec.ID.String(), rd.Version(rec).String()
 	if err == nil {
 		err = describeHeld(rd, entries, &item)
 	}
@@ -198,15 +199,19 @@ func Resolve(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, er
 	if in.Body.Action != "apply" {
 		return closeItem(ctx, c, in)
 	}
-	fields := maps.Collect(in.Body.Fields.JSON())
+	return applyItem(ctx, c, &reapplication{id: in.ID}, maps.Collect(in.Body.Fields.JSON()))
+}
+
+// applyItem runs r with the edits of its entries. fields are corrections of the record that the item shows.
+func applyItem(ctx context.Context, c *app.Call, r *reapplication, fields map[string]json.RawMessage) (app.Written, error) {
 	var corrected string // the record that gets the fields
-	return reapply(ctx, c, in.ID, func(rd *app.Reader, id crm.RecordID, ed *app.Edit) error {
+	r.resolve = func(rd *app.Reader, id crm.RecordID, ed *app.Edit) error {
 		_, entry, err := app.LiveRecord(rd.Reader, "review", id)
 		if err != nil {
 			return err
 		}
 		isBlocked, subject := crm.DisputeKindOf(entry) == crm.DisputeBlocked, entry.Value(crm.ReviewRecord).Str()
-		isShown := isBlocked && corrected == "" || !isBlocked && id == in.ID
+		isShown := isBlocked && corrected == "" || !isBlocked && id == r.id
 		if isShown {
 			corrected = subject
 		}
@@ -215,7 +220,8 @@ func Resolve(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, er
 			return buildApplyEdit(rd, entry, fields, ed)
 		}
 		return buildApplyEdit(rd, entry, nil, ed)
-	})
+	}
+	return r.run(ctx, c)
 }
 
 // buildApplyEdit builds the edit that applies and closes an entry. fields are corrections of the entry's record.

@@ -48,6 +48,7 @@ type itemPlan struct {
 	ops          []crm.Op      // the changes of the item's record
 	edits        []crm.Request // ops, with the changes of the entries
 	irreversible bool
+	retries      bool // the item's held edits are applied one by one; edits has only the first, for a trial
 }
 
 // PreviewDecisionInput is the input of PreviewDecision.
@@ -69,7 +70,7 @@ func PreviewDecision(ctx context.Context, c *app.Call, in PreviewDecisionInput) 
 		return api.ReviewPreview{}, err
 	}
 	none := api.ReviewEffects{Items: []api.ReviewEffect{}}
-	out := api.ReviewPreview{Decision: b.id, Tokens: []string{}, Changed: none, Irreversible: none, Kept: none, Skipped: none}
+	out := api.ReviewPreview{Decision: b.id, Tokens: []string{}, Changed: none, Irreversible: none, Discarded: none, Kept: none, Skipped: none}
 	for _, p := range plans {
 		if err := p.skipIfRefused(p.try(ctx, c)); err != nil {
 			return out, err
@@ -82,6 +83,8 @@ func PreviewDecision(ctx context.Context, c *app.Call, in PreviewDecisionInput) 
 			section = &out.Irreversible
 		case p.ops != nil:
 			section = &out.Changed
+		case p.Ops != nil:
+			section = &out.Discarded
 		}
 		if section.Total++; section.Total <= maxEffects {
 			section.Items = append(section.Items, p.disclose(c))
@@ -151,7 +154,11 @@ func runPlan(ctx context.Context, c *app.Call, q *reviewQueue, id crm.RecordID, 
 		err = p.try(ctx, c)
 	}
 	for i := 0; i < len(p.edits) && p.Reason == "" && err == nil; i++ {
-		_, err = c.Commit(ctx, p.edits[i])
+		if p.retries {
+			_, err = applyItem(ctx, c, &reapplication{id: id, inBulk: true}, nil)
+		} else {
+			_, err = c.Commit(ctx, p.edits[i])
+		}
 	}
 	if err := p.skipIfRefused(err); err != nil {
 		return err
@@ -197,6 +204,11 @@ func (b *bulkDecision) plan(q *reviewQueue, d *dispute, p *itemPlan) (err error)
 		p.ReviewEffect = api.ReviewEffect{Item: p.Item, Title: work.Name, Reason: skipIndividual}
 	case b.site == "":
 		action, p.irreversible = "dismiss", holdsFile(q.Schema(), d.entries)
+		if kind := kindOfEntry(d.entries[0]); kind == "parked" || kind == "rejected" {
+			p.Ops = combinedOps(d.entries)
+		}
+	case crm.DisputeKindOf(d.entries[0]) == crm.DisputeBlocked:
+		return b.retryBlocked(q, d, p)
 	case d.current != nil:
 		if err = b.chooseValue(q, d, p); p.ops != nil {
 			action = "use_other"
@@ -214,6 +226,19 @@ func (b *bulkDecision) plan(q *reviewQueue, d *dispute, p *itemPlan) (err error)
 	if p.Reason == "" && err == nil {
 		p.edits, err = d.closingEdits(q.Reader, action, b.id, p.ops)
 	}
+	return err
+}
+
+// retryBlocked applies the winning site's blocked edits, for example after their rule was deactivated.
+func (b *bulkDecision) retryBlocked(q *reviewQueue, d *dispute, p *itemPlan) error {
+	if q.sites[nodeOfEntry(d.entries[0])] != b.site {
+		p.Reason = skipIndividual
+		return nil
+	}
+	var ed app.Edit
+	err := buildApplyEdit(q.Reader, d.entries[0], nil, &ed)
+	p.Ops, p.ops, p.edits = combinedOps(d.entries), ed.Ops, []crm.Request{ed.Request}
+	p.retries, p.irreversible = true, true
 	return err
 }
 
@@ -328,12 +353,12 @@ func (b *bulkDecision) token(p *itemPlan) string {
 }
 
 func newItemPlan(d *dispute) *itemPlan {
-	last := newest(d.entries)
+	shown := shownEntry(d.entries)
 	effect := api.ReviewEffect{
-		Item:   last.ID.String(),
-		Entity: last.Value(crm.ReviewEntity).Str(),
-		Field:  last.Value(crm.ReviewField).Str(),
-		Title:  plainMessage(last),
+		Item:   newest(d.entries).ID.String(),
+		Entity: shown.Value(crm.ReviewEntity).Str(),
+		Field:  shown.Value(crm.ReviewField).Str(),
+		Title:  plainMessage(shown),
 		From:   d.current,
 	}
 	if d.record != nil {
@@ -377,5 +402,8 @@ func (p *itemPlan) disclose(c *app.Call) api.ReviewEffect {
 	effect := p.ReviewEffect
 	effect.From, effect.To = redactValue(p.From), redactValue(p.To)
 	app.RedactOps(effect.Ops)
+	for _, op := range effect.Ops {
+		c.DiscloseIDString(op.Entity, op.Record)
+	}
 	return effect
 }

@@ -121,6 +121,14 @@ type queuedItem struct {
 
 func newest(entries []*crm.Record) *crm.Record { return entries[len(entries)-1] }
 
+// shownEntry returns the entry whose record and message stand for the item. Of blocked edits, the first has the reason.
+func shownEntry(entries []*crm.Record) *crm.Record {
+	if crm.DisputeKindOf(entries[0]) == crm.DisputeBlocked {
+		return entries[0]
+	}
+	return newest(entries)
+}
+
 // loadSites reads the nodes once. A record's page has no review items as a rule, and then does not need them.
 func (q *reviewQueue) loadSites() error {
 	if q.sites != nil {

@@ -79,7 +79,7 @@ func (q *reviewQueue) disputeByID(id crm.RecordID) (*dispute, error) {
 }
 
 func (q *reviewQueue) dispute(entries []*crm.Record) (d *dispute, err error) {
-	e, id := subjectOf(q.Reader, newest(entries))
+	e, id := subjectOf(q.Reader, shownEntry(entries))
 	d = &dispute{entries: entries, entity: e}
 	if err := q.loadSites(); e == nil || err != nil {
 		return d, err

@@ -12,6 +12,7 @@ type ReviewPreview struct {
 	Tokens       []string      `json:"tokens" doc:"One for each item that is not skipped. A token is valid while its item has the previewed effect"`
 	Changed      ReviewEffects `json:"changed" doc:"Items whose record changes"`
 	Irreversible ReviewEffects `json:"irreversible" doc:"Further items, whose effect cannot be undone"`
+	Discarded    ReviewEffects `json:"discarded" doc:"Items whose held edits will not be saved"`
 	Kept         ReviewEffects `json:"kept" doc:"Items that close without a change"`
 	Skipped      ReviewEffects `json:"skipped" doc:"Items that stay open"`
 	Edited       int           `json:"edited" doc:"Number of items that are skipped unless overwrite is set"`

@@ -99,6 +99,7 @@ func printDecision(c *cli.Env, id, verb string, result api.ReviewDecisionResult)
 func writeReviewPreview(w io.Writer, p api.ReviewPreview) {
 	writeEffects(w, "closed without a change", p.Kept)
 	writeEffects(w, "changed", p.Changed)
+	writeEffects(w, "edits that will be discarded", p.Discarded)
 	writeEffects(w, "cannot be undone", p.Irreversible)
 	writeEffects(w, "skipped", p.Skipped)
 	fmt.Fprintf(w, "%s would be closed, and %d would stay open\n", cli.FormatCount(len(p.Tokens), "review item"), p.Skipped.Total)

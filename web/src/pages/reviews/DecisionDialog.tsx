@@ -40,6 +40,7 @@ export default function DecisionDialog({ filter, site, onClose }: Props) {
               )}
             </Text>
             <Effects title={i18n.t("Cannot be undone")} {...preview.irreversible} />
+            <Effects title={i18n.t("Edits that will be discarded")} {...preview.discarded} />
             <Effects title={i18n.t("Will change")} {...preview.changed} />
             <Effects title={i18n.t("Skipped, and still open")} {...preview.skipped} />
             <Effects title={i18n.t("Will close without a change")} {...preview.kept} />

@@ -221,6 +221,7 @@ export function actionLabel(action: ReviewAction, item: ReviewItem): string {
   if (kind === "duplicate" && action === "dismiss") return isMerged(item) ? i18n.t("Keep merged") : i18n.t("Keep both");
   if (item.work) return action === "apply" ? i18n.t("Accept this work") : i18n.t("Discard this work");
   if (action === "apply") return kind === "rejected" ? i18n.t("Save again") : i18n.t("Retry edit");
+  if (kind === "parked" && item.dependents) return i18n.t("Discard this work");
   return kind === "alert" || kind === "notice" ? i18n.t("Acknowledge") : i18n.t("Dismiss");
 }
 
