@@ -366,3 +366,15 @@ func TestReviewDecision_RetriesBlockedEdits(t *testing.T) {
 		c.hq.WantCount(c.T, "payment", "", 1)
 	})
 }
+
+func TestReviews_CausePrecedesItsDependents(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		c.offline(func() {
+			c.hq.Create(c.T, "product", api.Fields{"name": "Rope", "code": "R"})
+			product := c.branch.Create(c.T, "product", api.Fields{"name": "Rudder", "code": "R"})
+			servertest.PassTime(time.Second)
+			c.branch.Patch(c.T, "product", product, api.Fields{"name": "Oak rudder"})
+		})
+		c.want(string(openDisputes(c.T, c.hq.Client, 2)[1].Code), string(crm.CodeDependsOn))
+	})
+}

@@ -323,6 +323,9 @@ func (q *reviewQueue) sortKey(entries []*crm.Record) []byte {
 	case "parked", "rejected", crm.KindCollision, crm.KindAlert:
 		key[1] = 0
 	}
+	if crm.DisputeKindOf(last) == "" && last.Value(crm.ReviewCode).Str() == string(crm.CodeDependsOn) {
+		key[0], key[1] = 1, 1 // after its cause, which also applies it
+	}
 	key = binary.BigEndian.AppendUint64(key, ^uint64(last.Value(crm.FieldCreatedAt).Int()))
 	return append(key, last.ID[:]...)
 }

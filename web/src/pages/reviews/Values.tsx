@@ -94,11 +94,12 @@ const ValueBox = (p: { title: string; field: Field; value: ReviewValue; children
 // HeldOps shows what an edit would do to each of its records.
 export function HeldOps({ ops }: { ops: Op[] }) {
   const [limit, setLimit] = useState(4);
+  const created = new Set<unknown>(ops.filter(isCreation).map((op) => op.record));
   const keyed = [...ops.filter((op) => op.entity !== "review").entries()];
   return (
     <>
       {keyed.slice(0, limit).map(([key, op]) => (
-        <HeldOp key={key} op={op} />
+        <HeldOp key={key} op={op} created={created} />
       ))}
       {keyed.length > limit && (
         <Button size="xs" variant="transparent" onClick={() => setLimit(limit + 50)}>
@@ -109,10 +110,13 @@ export function HeldOps({ ops }: { ops: Op[] }) {
   );
 }
 
-function HeldOp({ op }: { op: Op }) {
+const isCreation = (op: Op) => op.op === "create" || op.op === "fill";
+
+// HeldOp omits links to the records in created, which do not exist yet and are shown beside it.
+function HeldOp({ op, created }: { op: Op; created: Set<unknown> }) {
   const { fields = {} } = op;
   const entity = useEntity(op.entity);
-  const record = useItem(op.entity, op.op === "create" || op.op === "restore" ? "" : (op.record ?? "")).data;
+  const record = useItem(op.entity, created.has(op.record) || op.op === "restore" ? "" : (op.record ?? "")).data;
   if (!entity) return null;
   const isId = (f: Field) => f.kind === "text" && fields[f.name] && withoutIds(String(fields[f.name])) === "";
   return (
@@ -121,7 +125,7 @@ function HeldOp({ op }: { op: Op }) {
         {opLabel(op.op, `${entity.label} ${record ? titleOf(entity, record) : ""}`.trim())}
       </Text>
       {entity.fields
-        .filter((f) => f.name in fields && !isId(f))
+        .filter((f) => f.name in fields && !isId(f) && !created.has(fields[f.name]))
         .map((f) => (
           <Text key={f.name} style={{ overflowWrap: "anywhere" }}>
             {f.label}: <ValueText field={f} value={fields[f.name]} />{" "}

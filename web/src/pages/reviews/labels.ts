@@ -39,6 +39,8 @@ function describeEdit(item: ReviewItem, entity: Entity | undefined, name: (actor
       "The value for {field} was no longer available when this edit synced, so it was not saved. Choose another.",
       { field },
     );
+  const ruleField = item.code === "rule" && entity && rejectedField(item, entity);
+  if (ruleField) return `${ruleField.label}: ${serverText(item.message.slice(ruleField.name.length + 2))}`;
   if (item.code !== "conflict" || !field || !item.title || !item.kept?.actor || !item.lost?.actor)
     return serverText(item.message);
   const messageValues = { field, title: item.title, first: name(item.lost.actor), second: name(item.kept.actor) };
@@ -238,6 +240,7 @@ export function decisionLabel(site: string): string {
 export function opLabel(op: string, name: string): string {
   switch (op) {
     case "create":
+    case "fill":
       return i18n.t("New record: {name}", { name });
     case "delete":
     case "restore":
