@@ -2,12 +2,15 @@ package replica
 
 import (
 	"crypto/rand"
+	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -113,4 +116,76 @@ func BenchmarkCommitActivityGroup(b *testing.B) {
 			}
 		}
 	})
+}
+
+// countingBusiness counts the decisions that a replica makes.
+type countingBusiness struct {
+	decide.Business
+	decisions *int
+}
+
+func (b countingBusiness) Derive(d *decide.Draft) error {
+	*b.decisions++
+	return b.Business.Derive(d)
+}
+
+// However many steps a rebase has, it decides each pending edit only a few times.
+func TestCost_OfARebaseIsLinear(t *testing.T) {
+	const records, rounds = 60, 6
+	forAccounts := func(op func(name string) crm.Op) (ops []crm.Op) {
+		for i := range records {
+			ops = append(ops, op(fmt.Sprint("customer ", i)))
+		}
+		return ops
+	}
+	describe := func(value string) []crm.Op {
+		return forAccounts(func(name string) crm.Op {
+			return patch(catalog.Account, name, crm.Version{}, text(accDescription, value))
+		})
+	}
+	var updates, imports [][]crm.Op
+	for i := range rounds {
+		updates = append(updates, describe(fmt.Sprint("draft ", i)))
+		imports = append(imports, forAccounts(func(name string) crm.Op { return logCall(name).Ops[0] }))
+	}
+	singly := func(ops []crm.Op) [][]crm.Op { return slices.Collect(slices.Chunk(ops, 1)) }
+	for name, c := range map[string]struct {
+		edits   [][]crm.Op
+		decided int
+	}{
+		"mass updates":                 {edits: updates},
+		"partly decided mass updates":  {edits: updates, decided: 2},
+		"imports":                      {edits: imports},
+		"imports after decided edits":  {edits: slices.Concat(singly(updates[0]), imports), decided: records},
+		"edits after one mass update":  {edits: slices.Concat(updates[:1], singly(updates[1]))},
+		"mass updates after new calls": {edits: slices.Concat(singly(imports[0]), updates)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x := openModel(t, 0)
+			receive := func() {
+				if err := (&pull{applier: x.r.applier}).handleBatch(x.feed.next()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			x.m.edit(forAccounts(func(name string) crm.Op { return account(name, text(accTerritory, "north")) })...)
+			receive()
+			for _, ops := range c.edits {
+				if _, err := x.r.Commit(t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: ops}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			x.m.editAt(x.tick().UnixMilli(), describe("reviewed")...)
+			if c.decided > 0 {
+				x.push(t, c.decided)
+			}
+			decisions, pending := 0, len(c.edits)-c.decided
+			x.r.cfg.Business = countingBusiness{x.r.cfg.Business, &decisions}
+			receive()
+			t.Logf("%d decisions for %d pending edits", decisions, pending)
+			if decisions < pending || decisions > 4*pending {
+				t.Error("want 1 to 4 for each")
+			}
+			x.wantSameAsFullRebase(t)
+		})
+	}
 }

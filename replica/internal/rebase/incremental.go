@@ -1,8 +1,6 @@
 package rebase
 
 import (
-	"maps"
-
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -14,8 +12,13 @@ import (
 // of date. Each step starts from a few changed records or decided mutations and follows the rules of
 // [invalidation] to the end. A mutation that reads an outdated record meanwhile has that in its dependency
 // keys, and is reapplied by the step that updates the record. The base does not change until the last step.
+//
+// The size of the steps affects only the cost. Mutations that depend on many changed records would be reapplied by
+// every step, so a step that repeats work makes the next one proportionally larger. The repeated work of all but the
+// last two steps is then linear in the size of the change.
 type Incremental struct {
-	size       int               // changed records and mutations that one step starts from
+	minSize    int
+	size       int               // changed records and mutations that the next step starts from
 	changed    []store.RecordKey // dependency keys of the base changes that remain; see AppendChangeKeys
 	decidedSeq crm.Seq
 	reapplyAll bool    // every pending mutation may be affected
@@ -23,8 +26,11 @@ type Incremental struct {
 
 	confirmedSeq crm.Seq                  // the last mutation that a step has confirmed
 	matches      map[store.RecordKey]bool // results of matchesOverlay
-	reapplied    map[crm.Seq]bool         // kept only with reapplyAll
+	reapplied    map[crm.Seq]bool         // by any step so far
 }
+
+// keysPerSmallEdit is about how many dependency keys an edit of one record has.
+const keysPerSmallEdit = 8
 
 // A Change describes how the base changed.
 type Change struct {
@@ -33,10 +39,11 @@ type Change struct {
 	ReapplyAll bool              // settings changed that any decision may depend on
 }
 
-// NewIncremental starts a rebase whose steps each begin with at most size changed records and mutations. size must
-// be positive.
+// NewIncremental starts a rebase whose steps begin with size changed records and mutations, unless they repeat work.
+// size must be positive.
 func NewIncremental(c Change, size int) *Incremental {
 	return &Incremental{
+		minSize:    size,
 		size:       size,
 		changed:    c.Keys,
 		decidedSeq: c.DecidedSeq,
@@ -84,10 +91,24 @@ func (inc *Incremental) Step(rb *Rebaser, confirm ConfirmFunc) (done bool, err e
 	if err := rb.rebaseAffected(inv, deps); err != nil {
 		return false, err
 	}
-	if inc.reapplyAll {
-		maps.Copy(inc.reapplied, inv.invalid)
+	return done, inc.recordReapplied(rb.j, inv.invalid)
+}
+
+// recordReapplied records the mutations that a step has reapplied, and sets the size of the next step.
+func (inc *Incremental) recordReapplied(j *store.JournalTx, seqs map[crm.Seq]bool) error {
+	repeatedKeys := 0
+	for seq := range seqs {
+		if inc.reapplied[seq] {
+			keys, err := j.Touched(seq)
+			if err != nil {
+				return err
+			}
+			repeatedKeys += len(keys)
+		}
+		inc.reapplied[seq] = true
 	}
-	return done, nil
+	inc.size = max(inc.minSize, repeatedKeys/keysPerSmallEdit)
+	return nil
 }
 
 // takeChanged returns the keys of the next changed records, and the part of a step that they leave unused.
