@@ -21,12 +21,12 @@ func ToForward(id uint64, s Submission) *syncproto.Forward {
 
 // SubmissionFromForward converts a Forward frame to a Submission.
 func SubmissionFromForward(f *syncproto.Forward) (Submission, error) {
-	_, first, err := mutationID(f.Mutations[0])
+	first, err := summarize(f.Mutations[0])
 	if err != nil {
 		return Submission{}, &crm.Error{Code: syncproto.CodeFrame, Op: "read forwarded edits", Message: err.Error()}
 	}
-	return Submission{Node: f.Node, Incarnation: f.Incarnation, OffsetMillis: f.OffsetMillis, FirstSeq: first,
-		Mutations: f.Mutations, OutboxEnd: outboxEnd(first, f.Mutations, f.Remaining)}, nil
+	return Submission{Node: f.Node, Incarnation: f.Incarnation, OffsetMillis: f.OffsetMillis, FirstSeq: first.seq,
+		Mutations: f.Mutations, OutboxEnd: outboxEnd(first.seq, f.Mutations, f.Remaining)}, nil
 }
 
 // ToForwarded converts a Reply or an error to a Forwarded frame.

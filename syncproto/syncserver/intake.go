@@ -17,6 +17,7 @@ type intake struct {
 	srv         *Server
 	node        crm.NodeID
 	incarnation crm.Incarnation
+	pacer       *pacer
 
 	acked          crm.Seq  // the highest sequence number acknowledged to the replica
 	rejected       bool     // a push was rejected, so gaps and duplicates are expected in later ones
@@ -38,13 +39,15 @@ func (i *intake) beginPush(p queuedPush, offsetMillis int64) (Action, error) {
 		return Action{Send: frames(i.srv.Busy(&crm.Error{Code: crm.CodeUnavailable, Message: "the cluster is catching up"}))}, nil
 	}
 	i.reservedBytes = p.size
-	if err := i.checkPush(p.push); err != nil {
+	ops, err := i.checkPush(p.push)
+	if err != nil {
 		i.finishPush()
 		return Action{Send: frames(Refusal(err))}, errors.Join(errRejected, err)
 	}
 	if p.push.First <= i.acked && !i.rejected { // duplicates are normal after a reconnect, but then acked is 0
 		i.srv.cfg.Observe.Refused(syncproto.CodeFrame)
 	}
+	i.pacer.recordPush(p.push, ops)
 	i.firstUnacked, i.unacked, i.remaining = p.push.First, p.push.Mutations, p.push.Remaining
 	i.backdateMillis = int64(p.push.BackdateMillis)
 	return Action{Submit: i.nextSubmission(i.pushOffset(offsetMillis))}, nil
@@ -56,32 +59,39 @@ func (i *intake) pushOffset(clockOffsetMillis int64) int64 {
 	return max(clockOffsetMillis-i.backdateMillis, lowest)
 }
 
-// checkPush verifies that a push holds only the node's own mutations, in order.
-func (i *intake) checkPush(p *syncproto.Push) error {
+// checkPush verifies that a push holds only the node's own mutations, in order, and counts their ops.
+func (i *intake) checkPush(p *syncproto.Push) (ops int, err error) {
 	for n, raw := range p.Mutations {
-		node, number, err := mutationID(raw)
+		m, err := summarize(raw)
 		if err != nil {
-			return &crm.Error{Code: syncproto.CodeFrame, Op: "read push", Message: err.Error()}
+			return 0, &crm.Error{Code: syncproto.CodeFrame, Op: "read push", Message: err.Error()}
 		}
-		if seq := p.First + crm.Seq(n); node != i.node || number != seq {
-			return &crm.Error{Code: crm.CodeForbidden, Op: "read push", Item: fmt.Sprintf("edit %d", seq),
-				Message: fmt.Sprintf("it has node ID %d and sequence number %d; node %d may only send its own edits, in order", node, number, i.node)}
+		if seq := p.First + crm.Seq(n); m.node != i.node || m.seq != seq {
+			return 0, &crm.Error{Code: crm.CodeForbidden, Op: "read push", Item: fmt.Sprintf("edit %d", seq),
+				Message: fmt.Sprintf("it has node ID %d and sequence number %d; node %d may only send its own edits, in order", m.node, m.seq, i.node)}
 		}
+		ops += m.ops
 	}
-	return nil
+	return ops, nil
 }
 
-// mutationID returns the node and sequence number of an encoded mutation, which may be redacted.
-func mutationID(raw []byte) (crm.NodeID, crm.Seq, error) {
+type mutationSummary struct {
+	node crm.NodeID
+	seq  crm.Seq
+	ops  int
+}
+
+// summarize reads an encoded mutation, which may be redacted.
+func summarize(raw []byte) (mutationSummary, error) {
 	if crm.IsRedacted(raw) {
 		redacted, err := crm.DecodeRedacted(raw)
-		return redacted.Node, redacted.Seq, err
+		return mutationSummary{node: redacted.Node, seq: redacted.Seq}, err
 	}
 	m, err := crm.DecodeMutation(raw)
 	if err != nil {
-		return 0, 0, err
+		return mutationSummary{}, err
 	}
-	return m.Node, m.Seq, nil
+	return mutationSummary{node: m.Node, seq: m.Seq, ops: len(m.Ops)}, nil
 }
 
 // nextSubmission returns the next Submission of the current push, or nil when the push is done.

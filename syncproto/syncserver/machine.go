@@ -44,13 +44,14 @@ const resubmitDelay = 250 * time.Millisecond
 func (s *Server) NewSessionMachine(h *syncproto.Hello, w *syncproto.Welcome, id auth.Identity) *SessionMachine {
 	now := s.cfg.Now()
 	endCount, _ := s.endState()
+	out := newOutflow(s, id.Site, h, w, now)
 	return &SessionMachine{
 		srv:             s,
 		endCountAtStart: endCount,
 		site:            id.Site,
 		progress:        newProgress(h, w, now),
-		in:              intake{srv: s, node: h.Node, incarnation: w.Incarnation},
-		out:             newOutflow(s, id.Site, h, w, now),
+		in:              intake{srv: s, node: h.Node, incarnation: w.Incarnation, pacer: out.pacer},
+		out:             out,
 		timer:           s.newSessionTimer(now),
 	}
 }

@@ -19,12 +19,6 @@ const (
 	// maxPromptReports is the number of such reports after the start of a session or a waiting read. Further ones
 	// travel with the heartbeats.
 	maxPromptReports = 300
-	// A replica may decide all its pending edits again after each final batch. While it uploads a backlog of more than
-	// minPacedBacklog edits, batches are pausePerEdit apart for each remaining edit, up to maxPause. The cost of the
-	// upload would otherwise be quadratic.
-	minPacedBacklog = 100
-	pausePerEdit    = time.Millisecond
-	maxPause        = 10 * time.Second
 )
 
 // An outflow schedules the batches and heartbeats for a replica. It is the outbound half of a session, and
@@ -42,9 +36,9 @@ type outflow struct {
 	promptReports     int       // see maxPromptReports
 	heartbeatAt       time.Time // when the next heartbeat is due
 
-	backlogEnd  crm.Seq   // the replica's newest edit at the start of the session
+	pacer       *pacer    // shared with the intake
 	lastSentAt  time.Time // when the last batch was sent
-	pausedUntil time.Time // zero unless a batch is waiting for the upload; see pausePerEdit
+	pausedUntil time.Time // zero unless a batch is waiting for the upload
 
 	window  batchWindow
 	repairs repairLimiter
@@ -54,8 +48,8 @@ func newOutflow(s *Server, site string, h *syncproto.Hello, w *syncproto.Welcome
 	f := NewFeed(&s.memberships, site, h, w)
 	f.relayID = s.cfg.Relay
 	return outflow{srv: s, feed: f, version: w.Proto, maxVersion: min(h.ProtoMax, s.cfg.Protocol), heartbeatAt: now,
-		backlogEnd: max(h.NextSeq, 1) - 1,
-		window:     batchWindow{link: syncproto.NewWindow(s.cfg.PartSize)}, repairs: repairLimiter{tokens: repairBurst, refilledAt: now}}
+		pacer:  &pacer{},
+		window: batchWindow{link: syncproto.NewWindow(s.cfg.PartSize)}, repairs: repairLimiter{tokens: repairBurst, refilledAt: now}}
 }
 
 // due returns the frames to send now: at most one heartbeat and one batch.
@@ -149,12 +143,11 @@ func (o *outflow) dueBatch(now time.Time) (*syncproto.Batch, error) {
 
 // endOfPause returns when the next batch may start, or zero if it need not wait.
 func (o *outflow) endOfPause(tx *store.Tx, now time.Time) (time.Time, error) {
-	if o.catchingUp() || o.backlogEnd <= o.feed.sentDecidedSeq+minPacedBacklog {
+	if o.catchingUp() || o.pacer.pause(o.feed.sentDecidedSeq) == 0 {
 		return time.Time{}, nil
 	}
 	n, _, err := tx.Node(o.feed.node)
-	left := min(o.backlogEnd-min(n.LastSeq, o.backlogEnd), crm.Seq(maxPause/pausePerEdit))
-	end := o.lastSentAt.Add(time.Duration(left) * pausePerEdit)
+	end := o.lastSentAt.Add(o.pacer.pause(n.LastSeq))
 	if n.LastSeq <= o.feed.sentDecidedSeq || !now.Before(end) || now.Before(o.lastSentAt) {
 		return time.Time{}, err
 	}

@@ -106,14 +106,15 @@ func sendFirstReply(c net.Conn, conn *syncproto.Conn, f syncproto.Frame) error {
 
 func (s *Server) newSession(conn *syncproto.Conn, h *syncproto.Hello, w *syncproto.Welcome, id auth.Identity) *session {
 	now := s.cfg.Now()
+	out := newOutflow(s, id.Site, h, w, now)
 	return &session{
 		srv:                s,
 		conn:               conn,
 		node:               h.Node,
 		site:               id.Site,
 		startedAt:          now,
-		in:                 intake{srv: s, node: h.Node, incarnation: w.Incarnation},
-		out:                newOutflow(s, id.Site, h, w, now),
+		in:                 intake{srv: s, node: h.Node, incarnation: w.Incarnation, pacer: out.pacer},
+		out:                out,
 		timer:              s.newSessionTimer(now),
 		pushes:             make(chan queuedPush, maxQueuedPushes),
 		heartbeats:         make(chan *syncproto.Heartbeat, maxQueuedHeartbeats),
