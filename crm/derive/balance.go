@@ -23,7 +23,7 @@ type Balance struct {
 	Paid     crm.Value
 	Credited crm.Value
 	Balance  crm.Value // negative if overpaid; Null if the total is unknown
-	Status   string    // open, partly_paid or settled; "" if the total is unknown
+	Status   string    // open, partly_paid or settled; "" if the invoice is void or its total is unknown
 }
 
 // Balance computes the outstanding balance. It returns the same errors as [Document.Totals].
@@ -46,7 +46,9 @@ func (b *BalanceInput) Balance() (result Balance, err error) {
 	rest.Sub(rest, credited)
 	result = Balance{Paid: calc.toAmount(paid), Credited: calc.toAmount(credited), Balance: calc.toAmount(rest), Status: "partly_paid"}
 	switch {
-	case b.Total.IsNull() && !b.Void:
+	case b.Void:
+		result.Status = ""
+	case b.Total.IsNull():
 		result.Balance, result.Status = crm.Value{}, ""
 	case rest.Sign() == 0, rest.Sign() != owed.Sign():
 		result.Status = "settled"
