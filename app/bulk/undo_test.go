@@ -211,3 +211,50 @@ func TestUndo_ChangesOfARevokedAPIKey(t *testing.T) {
 		hq.WantColumn(t, "lead", "", "last_name", "Right")
 	})
 }
+
+// The result does not depend on whether the other value arrived before or after the one that is undone.
+func TestUndo_RestoresTheValueThatLostToTheUndoneOne(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := servertest.NewPair(t)
+		user := func(at *servertest.Node, name string) author {
+			id := hq.Create(t, "user", api.Fields{"name": name, "email": name + "@example.com", "roles": []string{"admin"}, "site": "lisbon"})
+			branch.Sync(t, hq)
+			return author{t, at.ClientOf(t, id)}
+		}
+		ben, mia, admin := user(hq, "ben"), user(branch, "mia"), author{t, hq.Client}
+		ids := map[string]string{}
+		for _, name := range []string{"lost", "between", "outdated"} {
+			ids[name] = mia.create("account", api.Fields{"name": name, "description": "old"})
+		}
+		describe := func(a author, value string, names ...string) {
+			for _, name := range names {
+				a.patch("account", ids[name], api.Fields{"description": value})
+			}
+		}
+		branch.Sync(t, hq)
+		branch.Disconnect(t)
+		since := time.Now().Add(-time.Second / 2)
+		describe(ben, "wrong at first", "between")
+		describe(mia, "draft", "lost")
+		describe(mia, "offline", "lost", "between", "outdated")
+		describe(admin, "newer", "outdated")
+		describe(ben, "wrong", "lost", "between", "outdated")
+		branch.Reconnect(t)
+		branch.Sync(t, hq)
+		describe(ben, "wrong again", "lost")
+
+		for range 2 {
+			servertest.RunMassUpdate(t, hq.Client, api.MassUpdate{Verb: api.MassUndo, By: "ben@example.com", Since: since})
+			hq.WantCount(t, "account", `description == "offline"`, 2)
+			hq.WantColumn(t, "account", `name == "outdated"`, "description", "newer")
+		}
+		preview, err := hq.Client.Reviews().Preview(t.Context(), client.ReviewQuery{}, client.ReviewChoice{Use: api.HeadOffice, Overwrite: true})
+		must(t, err)
+		_, err = hq.Client.Reviews().Decide(t.Context(), preview)
+		must(t, err)
+		hq.WantCount(t, "account", `description == "wrong"`, 0)
+
+		servertest.RunMassUpdate(t, hq.Client, api.MassUpdate{Verb: api.MassUndo, By: "mia@example.com", Since: since})
+		hq.WantColumn(t, "account", `name == "lost"`, "description", "old")
+	})
+}

@@ -32,7 +32,11 @@ func reversalOf(rd *store.Reader, rec *crm.Record, selected history.Selection) (
 	if err != nil {
 		return r, err
 	}
-	r.ops, r.skipped = history.UndoAll(rd.Row(rec).Entity, rec, past, merge, selected)
+	losing, err := history.LosingSteps(rd.Unscoped(), rec)
+	if err != nil {
+		return r, err
+	}
+	r.ops, r.skipped = history.UndoAll(rd.Row(rec).Entity, rec, past, losing, merge, selected)
 	for i := range r.ops {
 		r.ops[i].BaseVersion = rd.Version(rec)
 	}

@@ -19,6 +19,7 @@ import (
 const (
 	skipIndividual = "this item cannot be resolved in bulk; decide it separately"
 	skipOtherSites = "the chosen site entered none of the values"
+	skipUndone     = "the change from the chosen site was undone"
 	skipEdited     = "the value was edited again after the conflict"
 	skipOptOut     = "this would remove an opt-out; decide it separately"
 	skipStale      = "the item has changed since it was shown; check it again"
@@ -253,6 +254,10 @@ func (b *bulkDecision) chooseValue(q *reviewQueue, d *dispute, p *itemPlan) (err
 	case len(d.others) + 1:
 		p.Reason = skipIndividual
 		return nil
+	}
+	if values, err = d.withoutUndone(q.Reader, values); len(values) == 0 {
+		p.Reason = skipUndone
+		return err
 	}
 	winner := slices.MinFunc(values, latestValueFirst)
 	if slices.Equal(winner.Value, d.current.Value) {

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -236,4 +237,28 @@ func withOriginalStamps(rd *app.Reader, ref crm.RecordRef) (*crm.Record, error) 
 	}
 	past, err := unscoped.History(rec)
 	return history.WithOriginalStamps(rec, past), err
+}
+
+// withoutUndone removes the values whose edits were undone, except the current one.
+func (d *dispute) withoutUndone(rd *app.Reader, values []api.ReviewValue) ([]api.ReviewValue, error) {
+	unscoped := rd.Unscoped()
+	rec, err := unscoped.Record(d.record.Entity, d.record.ID)
+	if err != nil || rec.UndoLog() == "" {
+		return values, err
+	}
+	past, err := unscoped.HistoryUpTo(rec, math.MaxInt)
+	if err != nil {
+		return nil, err
+	}
+	losing, err := history.LosingSteps(unscoped, rec)
+	if err != nil {
+		return nil, err
+	}
+	undone := map[string]bool{}
+	for _, s := range history.UndoneStamps(rec, past, losing, d.field.ID) {
+		undone[digestOf(s.Actor, s.HLC.Time().UnixMilli())] = true
+	}
+	return slices.DeleteFunc(values, func(v api.ReviewValue) bool {
+		return v.ID != d.current.ID && undone[digestOf(v.Actor, v.At.UnixMilli())]
+	}), nil
 }

@@ -125,7 +125,11 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 	if err != nil {
 		return err
 	}
-	ops, unreverted := history.Undo(e, rec, versions, merge, u.edit.Node, u.edit.Seq)
+	losing, err := history.LosingSteps(rd.Unscoped(), rec)
+	if err != nil {
+		return err
+	}
+	ops, unreverted := history.UndoAll(e, rec, versions, losing, merge, func(s crm.Stamp) bool { return s.Edit() == u.edit.Edit() })
 	title := titleOf(e, rec, merge)
 	for _, change := range unreverted {
 		skipped := api.SkippedChange{Entity: e.Name, Record: rd.Disclose(e.Name, rec.ID), Title: title, By: change.BlockedBy.Actor, Message: change.Reason}

@@ -170,7 +170,7 @@ func TestUndoAll_OverlappingSelections(t *testing.T) {
 			want     string
 		}{{2, "wrong0 new;vip;wrong0 118"}, {2, "wrong0 new;vip;wrong0 118"}, {1, "Acme Lda new;vip 18"}, {1, "Acme Lda new;vip 18"}} {
 			selected := func(s crm.Stamp) bool { return s.Node == 4 && s.Seq >= c.firstSeq }
-			ops, skipped := history.UndoAll(tracked.schema.EntityByID(16), tracked.records[tracked.id], tracked.past, nil, selected)
+			ops, skipped := history.UndoAll(tracked.schema.EntityByID(16), tracked.records[tracked.id], tracked.past, nil, nil, selected)
 			if len(ops) > 0 {
 				wantOutcome(t, tracked.apply(t, undoNode, 60, ops...), crm.Accepted, "")
 			}

@@ -20,19 +20,21 @@ type UndoSkip struct {
 // A Selection reports whether the edit that made a stamp is to be undone.
 type Selection func(crm.Stamp) bool
 
-// Undo is [UndoAll] for one mutation.
+// Undo is [UndoAll] for one mutation, without losing values.
 func Undo(e *crm.Entity, r *crm.Record, past []*crm.Record, merge *crm.Record, node crm.NodeID, seq crm.Seq) ([]crm.Op, []UndoSkip) {
-	return UndoAll(e, r, past, merge, func(s crm.Stamp) bool { return s.Node == node && s.Seq == seq })
+	return UndoAll(e, r, past, nil, merge, func(s crm.Stamp) bool { return s.Node == node && s.Seq == seq })
 }
 
 // UndoAll returns the ops that revert the selected edits' changes to the record, and the changes that cannot be
 // reverted. past holds the replaced states, newest first. merge is the record at [crm.MergeID], or nil if r
 // was never merged. Derived values are not touched: they are recomputed from the restored values.
 //
-// A field returns to the last value that no selected edit set. A later change prevents that, unless it was undone too.
+// A field returns to the last value that no selected edit set, which may be one of losing, from [LosingSteps].
+// A later change prevents that, unless it was undone too.
 // The ops name the edits, so they take effect once even if several nodes undo them.
-func UndoAll(e *crm.Entity, r *crm.Record, past []*crm.Record, merge *crm.Record, selected Selection) ([]crm.Op, []UndoSkip) {
-	u := undoBuilder{e: e, current: r, merge: merge, selected: selected, steps: stepsByField(r, past), isDeleted: r.Deleted}
+func UndoAll(e *crm.Entity, r *crm.Record, past []*crm.Record, losing []Step, merge *crm.Record, selected Selection) ([]crm.Op, []UndoSkip) {
+	steps := withLosing(stepsByField(r, past), losing)
+	u := undoBuilder{e: e, current: r, merge: merge, selected: selected, steps: steps, isDeleted: r.Deleted}
 	if created := r.Cell(crm.FieldCreatedAt); created != nil && selected(created.Stamp) {
 		u.undoCreate(created.Stamp)
 		return u.ops, u.skipped

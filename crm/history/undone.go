@@ -64,6 +64,22 @@ func WithOriginalStamps(r *crm.Record, past []*crm.Record) *crm.Record {
 	return out
 }
 
+// UndoneStamps returns the stamps of the changes of a field that were undone. past and losing are as in [UndoAll].
+func UndoneStamps(r *crm.Record, past []*crm.Record, losing []Step, f crm.FieldID) (stamps []crm.Stamp) {
+	all, log := withLosing(stepsByField(r, past), losing)[f], r.UndoLog()
+	inEffect := map[crm.Stamp]bool{}
+	for _, s := range withoutUndone(all, log, func(crm.Stamp) bool { return false }) {
+		inEffect[s.Stamp] = true
+	}
+	actors := map[string]bool{} // the log has only the newest of an actor's consecutive changes
+	for _, s := range slices.Backward(all) {
+		if !inEffect[s.Stamp] && (actors[s.Stamp.Actor] || log.Has(s.Stamp.Edit(), f)) {
+			stamps, actors[s.Stamp.Actor] = append(stamps, s.Stamp), true
+		}
+	}
+	return stamps
+}
+
 // withoutSum removes the consecutive values that add up to total, and reports whether there are any.
 func withoutSum(values []crm.Value, total crm.Value) ([]crm.Value, bool) {
 	for first := range values {
