@@ -418,7 +418,7 @@ test("the changes of one user are previewed and undone", async ({ cluster, brows
   await page.getByRole("heading", { name: "Wrong Numbat" }).waitFor();
 
   await page.goto("/app/admin/undo");
-  await page.getByRole("combobox", { name: "User or API key" }).fill(email);
+  await page.getByRole("combobox", { name: "User or API key" }).fill("nina numbat");
   await page.getByRole("textbox", { name: "Start of period" }).fill("2020-01-01 00:00");
   await click(page, "Preview");
   await page.getByRole("cell", { name: "Wrong → Right" }).waitFor();
@@ -427,5 +427,5 @@ test("the changes of one user are previewed and undone", async ({ cluster, brows
   await page.getByText("1 record was reverted.").waitFor();
   expect(await cluster.list("sydney", "lead", 'last_name == "Numbat" && first_name == "Right"')).toHaveLength(1);
   await click(page, "Preview");
-  await page.getByText("There is nothing to undo.").waitFor();
+  await page.getByText(`There is nothing to undo for “${email}”.`).waitFor();
 });

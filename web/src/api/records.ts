@@ -143,12 +143,15 @@ export const useUsers = () =>
 
 const systemActors = ["cluster", "mail", "report mailer", "discovery", "regional settings"];
 
-// useUserName returns a function that maps a user's email address or ID to the user's name. It also names a workflow.
+// useUserName returns a function that maps a user's email address or ID to the user's name. It also names a workflow
+// and an API key.
 export function useUserName(): (actor: string | undefined) => string {
   const users = useUsers();
   return (actor = "") => {
     const [, initial, rest] = /^workflow:(.)(.*)$/.exec(actor) ?? [];
     if (initial) return i18n.t("Workflow “{name}”", { name: `${initial.toUpperCase()}${rest}`.replaceAll("-", " ") });
+    const key = /^service_account:(.+)$/.exec(actor)?.[1];
+    if (key) return i18n.t("API key “{name}”", { name: key });
     if (systemActors.includes(actor)) return i18n.t("System");
     if (/^(customer|form):/.test(actor) || actor === "rating") return i18n.t("Customer");
     const user = users.data?.items.find((u) => u.id === actor || u.email === actor);

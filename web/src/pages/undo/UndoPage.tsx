@@ -5,16 +5,19 @@ import { useHasPrivilege } from "../../api/currentUser";
 import { useSchema } from "../../api/hooks";
 import { useUsers } from "../../api/records";
 import { useServiceAccounts } from "../../api/serviceAccounts";
+import type { Item } from "../../api/types";
 import { DateInput } from "../../ui/DateInput";
 import { HeadOfficeNotice } from "../../ui/HeadOffice";
 import { PageHeader } from "../../ui/Panel";
 import { UndoPreview } from "./UndoPreview";
 
+const userLabel = (user: Item) => `${user.name} (${user.email})`;
+
 // UndoPage reverts what a user or API key changed in a period, within the caller's permissions.
 export function UndoPage() {
   const [form, setForm] = useState({ by: "", since: "", until: "", entity: "" });
   const [previews, setPreviews] = useState(0); // since the form last changed
-  const users = useUsers().data?.items ?? [];
+  const users = useUsers().data?.items.filter((user) => user.email) ?? [];
   const keys = useServiceAccounts(useHasPrivilege("administer")).data ?? [];
   const entities = useSchema().data?.entities.filter((e) => !e.system) ?? [];
   const set = (name: keyof typeof form) => (value: string | null) => {
@@ -25,6 +28,10 @@ export function UndoPage() {
     event.preventDefault();
     setPreviews(previews + 1);
   };
+  const typed = form.by.trim();
+  const isTyped = (text: unknown) => String(text).toLowerCase() === typed.toLowerCase();
+  const named = users.filter((user) => isTyped(user.name) || isTyped(userLabel(user)));
+  const by = named.length === 1 && !keys.some((key) => isTyped(key.name)) ? String(named[0]?.email) : typed;
   const instant = (text: string) => (text ? new Date(text).toISOString() : undefined);
   return (
     <Stack maw={1000}>
@@ -44,11 +51,12 @@ export function UndoPage() {
             w={250}
             required
             label={i18n.t("User or API key")}
+            placeholder={i18n.t("Choose or type a name")}
             value={form.by}
             onChange={set("by")}
             data={[
               { group: i18n.t("API keys"), items: keys.map((key) => key.name) },
-              { group: i18n.t("Users"), items: users.flatMap((user) => (user.email ? [String(user.email)] : [])) },
+              { group: i18n.t("Users"), items: users.map(userLabel) },
             ]}
           />
           <DateInput withTime required label={i18n.t("Start of period")} value={form.since} onChange={set("since")} />
@@ -69,7 +77,7 @@ export function UndoPage() {
       {previews > 0 && (
         <UndoPreview
           key={previews}
-          request={{ ...form, verb: "undo", since: instant(form.since), until: instant(form.until) }}
+          request={{ ...form, by, verb: "undo", since: instant(form.since), until: instant(form.until) }}
         />
       )}
     </Stack>
