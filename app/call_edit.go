@@ -173,8 +173,10 @@ func (c *Call) builder(ctx context.Context, ed *Edit, fill Filler) (Builder, err
 		if err := fill(c.reader(rd), ed); err != nil {
 			return err
 		}
-		if err := roaming.assignTerritory(rd.Schema(), ed.Ops); err != nil {
-			return err
+		if !crm.IsApplyIntent(ed.Intent) { // a held edit's records go to its author's territory
+			if err := roaming.assignTerritory(rd.Schema(), ed.Ops); err != nil {
+				return err
+			}
 		}
 		c.AddCost(costPerOp * len(ed.Ops))
 		ed.secrets = FindSecrets(rd.Schema(), ed.Ops)

@@ -80,7 +80,7 @@ func (a *App) useHomeTerritory(rd *store.Reader, req *crm.Request) error {
 		e := rd.Schema().EntityByID(op.Entity)
 		return op.Kind == crm.OpCreate && e != nil && e.Home == crm.HomeRoot && e.Parent == ""
 	}
-	if !a.cfg.Master || !access.NeedsAuthorization(req.Actor) || !slices.ContainsFunc(req.Ops, createsRoot) {
+	if !a.cfg.Master || !access.NeedsAuthorization(req.Actor) || crm.IsApplyIntent(req.Intent) || !slices.ContainsFunc(req.Ops, createsRoot) {
 		return nil
 	}
 	p, err := a.profileOf(rd, req.Actor)

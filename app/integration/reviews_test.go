@@ -335,6 +335,7 @@ func TestReviewDecision_RestoreWithCollision(t *testing.T) {
 				must(c, c.hq.Client.Do(c.Context(), "DELETE", "/api/v1/account/"+id, nil, nil))
 			}
 		})
+		c.want(fmt.Sprint(c.page(client.ReviewQuery{Money: true}).Total), "1")
 		p := c.preview(useBranch, "1 1 0 2")
 		c.want(p.Irreversible.Items[0].Title, "Billed")
 		c.ok(c.reviews.Decide(c.Context(), p))
@@ -376,5 +377,24 @@ func TestReviews_CausePrecedesItsDependents(t *testing.T) {
 			c.branch.Patch(c.T, "product", product, api.Fields{"name": "Oak rudder"})
 		})
 		c.want(string(openDisputes(c.T, c.hq.Client, 2)[1].Code), string(crm.CodeDependsOn))
+	})
+}
+
+func TestReviews_RetriedRecordStaysAtItsBranch(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		c.ok(c.hq.Client.Territories().Add(c.Context(), "north", "North", 0))
+		visitor := addColleague(c.T, c.hq, c.hq.AddBranch(c.T, "oslo", "north"), "ola", "admin")
+		c.offline(func() {
+			c.account("A")
+			c.account("B")
+			c.hq.Create(c.T, "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation",
+				"expression": "has(description)", "message": "no"})
+		})
+		reviewers := []*client.Client{c.hq.Client, c.hq.ClientOf(c.T, visitor.id)}
+		for i, item := range openDisputes(c.T, c.hq.Client, 2) {
+			c.ok(reviewers[i].Reviews().Apply(c.Context(), item.ID, api.Fields{"description": "added"}, 0))
+		}
+		c.wantState("A=added B=added; 0 open")
+		c.branch.WantCount(c.T, "account", `description == "added"`, 2)
 	})
 }

@@ -303,12 +303,17 @@ func (q *reviewQueue) isAboutMoney(entry *crm.Record) bool {
 		return false
 	}
 	isMoney := func(f *crm.Field) bool { return f != nil && f.Money }
-	hasTotal := isMoney(e.Field(field.Total)) || isMoney(e.Field(field.Amount))
+	hasTotal := func(e *crm.Entity) bool {
+		return e != nil && (isMoney(e.Field(field.Total)) || isMoney(e.Field(field.Amount)))
+	}
 	f := e.Field(entry.Value(crm.ReviewField).Str())
 	if f == nil {
-		return hasTotal
+		return hasTotal(e) || slices.ContainsFunc(entry.Value(crm.ReviewRelated).Set(), func(ref string) bool {
+			entity, _, _ := strings.Cut(ref, ":")
+			return hasTotal(q.Schema().Entity(entity))
+		})
 	}
-	return f.Money || hasTotal && f.Kind == crm.Decimal || f.Name == field.PaymentTerms || f.Name == field.Currency
+	return f.Money || hasTotal(e) && f.Kind == crm.Decimal || f.Name == field.PaymentTerms || f.Name == field.Currency
 }
 
 const sortKeySize = 2 + 8 + len(crm.RecordID{})

@@ -168,8 +168,11 @@ func appliedEntry(d *decider) (*crm.Record, error) {
 // reviewer. A branch cannot attribute a value to another node.
 func enteredStamp(d *decider) (crm.Stamp, error) {
 	entry, err := appliedEntry(d)
+	if entry == nil {
+		return d.stamp, err
+	}
 	s, node := d.stamp, crm.NodeID(entry.Value(crm.ReviewNode).Int())
-	if entry != nil && (d.env.AtMaster || node == s.Node) {
+	if d.env.AtMaster || node == s.Node {
 		s.Actor, s.Node, s.Seq = entry.Value(crm.ReviewActor).Str(), node, crm.Seq(entry.Value(crm.ReviewSeq).Int())
 		s.HLC = crm.NewHLC(entry.Value(crm.FieldCreatedAt).Int())
 	}

@@ -61,13 +61,13 @@ func (d *decider) placeWithDefaultTerritory(r *crm.Record, root crm.RecordID) (e
 // defaultTerritory returns the home territory of the author's site. A master receives inbound work and
 // migrations on behalf of all sites, so these go to the home territory of the site that handles them, if it has one.
 func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
-	if !d.env.AtMaster {
-		return d.env.Home, nil
-	}
 	if entry, err := appliedEntry(d); err != nil {
 		return 0, err
 	} else if entry != nil && entry.Root.IsZero() && entry.Territory != crm.Shared { // it is in the home territory of the branch that did the work
 		return entry.Territory, nil
+	}
+	if !d.env.AtMaster {
+		return d.env.Home, nil
 	}
 	name, isInbound, err := d.env.Business.InboundSite(&Draft{d})
 	isMigration := crm.IsMigrationIntent(d.m.Intent) && !crm.IsVersionedIntent(d.m.Intent)

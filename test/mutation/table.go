@@ -80,7 +80,7 @@ var Mutants = []Mutant{
 	},
 	{
 		Name: "losing value dropped", File: "crm/decide/conflict.go", Package: "crm/decide", Test: "TestDecide_NothingIsLost",
-		Old: "conflictSide(f, lostValue, lost))", New: "conflictSide(f, keptValue, lost))",
+		Old: "conflictSide(f, lostValue, lostBy))", New: "conflictSide(f, keptValue, lostBy))",
 	},
 	{
 		Name: "overlay not rebased", File: "replica/internal/rebase/incremental.go", Package: "replica", Test: "TestRebase_MastersChangeUnderPendingEdits",

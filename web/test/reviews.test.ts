@@ -130,7 +130,7 @@ test("a manager resolves 300 mixed conflicts in at most 20 clicks, and undoes th
   await page.getByText("Page 2 of 12").waitFor();
 });
 
-test("a manager accepts a dismissed user's work, and is warned of a final status", async ({ browser }) => {
+test("a manager accepts a dismissed user's work, completes a blocked edit, and is warned of a final status", async ({ browser }) => {
   const [cluster, stop] = await startCluster(1, 1);
   onTestFinished(stop);
   await cluster.run("m1", "review", "resolve", "--dismiss-all");
@@ -153,6 +153,11 @@ test("a manager accepts a dismissed user's work, and is warned of a final status
   await ivo.context().close();
   const [user] = await cluster.list("m1", "user", 'email == "ivo@example.com"');
   await save("m1", "patch", "user", user?.id, { active: false });
+  const added = crypto.randomUUID();
+  await save("sydney", "create", "account", added, { name: "Quay Stores" });
+  await save("sydney", "create", "order", crypto.randomUUID(), { account: added, order_date: "2026-03-02" });
+  const rule = ["--entity", "account", "--field", "email", "--expression", "has(email)", "--message", "Enter one"];
+  await cluster.run("m1", "schema", "rule", "add", "email", ...rule);
   await save("m1", "patch", "order", order, { status: "confirmed" }); // it cannot become open again
   for (const status of ["on_hold", "open"]) await save("sydney", "patch", "order", order, { status });
   await cluster.run("m1", "wan", "heal", "sydney");
@@ -169,6 +174,12 @@ test("a manager accepts a dismissed user's work, and is warned of a final status
   await page.getByRole("button", { name: "Cancel" }).click();
   await card.getByRole("button", { name: "Accept this work" }).click();
   await card.waitFor({ state: "detached" });
+  const blocked = page.getByRole("article", { name: "Email: Enter one" });
+  await blocked.getByRole("textbox", { name: "Email" }).fill("quay@example.com");
+  expect(await blocked.textContent()).not.toContain("Not available");
+  await blocked.getByRole("button", { name: "Retry edit" }).click();
+  await blocked.waitFor({ state: "detached" });
   await cluster.waitForSync();
+  expect(await cluster.list("m1", "order", 'account.email == "quay@example.com"')).toHaveLength(1);
   expect(await cluster.list("m1", "lead", 'first_name == "Ilona" && last_name == "Varga"')).toHaveLength(1);
 });
