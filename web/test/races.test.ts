@@ -133,15 +133,15 @@ test("Enter in the command palette opens the result for the latest query", async
 });
 
 test("stale rows cannot be selected, and the recycle bin restores a record", async ({ cluster, page, create }) => {
-  await create("lead", { last_name: "Numbat", company: "Numbat", territory });
+  await create("lead", { last_name: "Antechinus", company: "Antechinus", territory });
   const deletedId = await create("lead", { last_name: "Bilby", company: "Bilby", territory });
   await cluster.run("sydney", "record", "delete", "lead", deletedId);
-  await page.goto("/app/lead?q=Numbat");
+  await page.goto("/app/lead?q=Antechinus");
   const rowCheckbox = (name: string) => page.getByRole("checkbox", { name });
-  await rowCheckbox("Numbat").waitFor();
+  await rowCheckbox("Antechinus").waitFor();
   const release = await holdRequests(page, /\/v1\/lead\?/);
   await page.getByLabel("Search this list").fill("Bilby");
-  await expect.poll(() => rowCheckbox("Numbat").isDisabled()).toBe(true);
+  await expect.poll(() => rowCheckbox("Antechinus").isDisabled()).toBe(true);
   release();
 
   await page.getByRole("main").getByRole("button", { name: "More", exact: true }).click();

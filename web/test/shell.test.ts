@@ -106,8 +106,9 @@ test("the sync status page previews a placement plan", async ({ cluster, open })
   await cluster.run("m1", "plan", spec, "--save", planPath);
   const page = await open("m1");
   await page.goto("/app/fleet");
+  const input = page.getByRole("region", { name: "Placement plan" }).locator("input[type=file]");
   const upload = (name: string, text: string) =>
-    page.locator("input[type=file]").setInputFiles({ name, mimeType: "application/json", buffer: Buffer.from(text) });
+    input.setInputFiles({ name, mimeType: "application/json", buffer: Buffer.from(text) });
   await upload("other.json", `{"sites": 3}`);
   await page.getByText("other.json is not a valid placement plan.").waitFor();
   await upload("plan.json", await readFile(planPath, "utf8"));
