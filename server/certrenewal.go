@@ -42,7 +42,7 @@ func newCertIssuer(n *Node, ca *auth.CA) *nodecert.Server {
 		}
 		return appfleet.AuthorizeRenewal(ctx, n.app, r)
 	}
-	return nodecert.Issuer{Cert: n.cert, CA: ca, Env: n.env, Authorize: authorize, DiskKeys: n.keySync.diskKeysOf}.NewServer()
+	return nodecert.Issuer{Cert: n.cert, CA: ca, Env: n.env, Clock: n.clock, Authorize: authorize, DiskKeys: n.keySync.diskKeysOf}.NewServer()
 }
 
 // newLockedRenewer returns the renewer of a replica whose data is locked. The masters send the disk key only to a node

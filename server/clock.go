@@ -27,6 +27,11 @@ const (
 	clockSaveInterval = 10 * time.Second
 	// idleClockSaveInterval is how often it is saved otherwise, so that idle days do not count as downtime.
 	idleClockSaveInterval = 6 * time.Hour
+
+	// A replica that doubts its time asks a master, and repeats that after a failure or an answer.
+	clockCheckInterval = 2 * time.Second
+	timeRetryDelay     = 30 * time.Second
+	timeAnsweredDelay  = 10 * time.Minute
 )
 
 // A clockKeeper saves the node's clock and reports when the system clock is wrong.
@@ -72,8 +77,42 @@ func (k clockKeeper) observeUpstream(offset, rtt time.Duration) (changed bool) {
 	return n.clock.Now().Add(offset).Before(n.cert.ExpiresAt()) && n.clock.Observe(offset, rtt)
 }
 
-// Run saves the time until ctx ends. It returns [ErrRestart] after an estimate was replaced by an earlier time: an estimate
-// has no monotonic reading, so periodic tasks would wait until it comes again.
+// followMasters sets a replica's time to a master's whenever it is in doubt, until ctx ends.
+func (k clockKeeper) followMasters(ctx context.Context) error {
+	n := k.node
+	var askAt time.Time
+	for n.env.Monotonic != nil && concurrency.Sleep(ctx, clockCheckInterval) {
+		if !k.inDoubt() {
+			askAt = time.Time{}
+		} else if !time.Now().Before(askAt) {
+			askAt = time.Now().Add(k.askMaster(ctx))
+		}
+	}
+	return nil
+}
+
+func (k clockKeeper) inDoubt() bool {
+	s, r := k.node.clock.State(), k.node.replica.Status()
+	if !r.Connected { // perhaps because of the time
+		return s.Estimated()
+	}
+	return r.ClockOffset.Abs() > crm.MaxClockError || s.Estimated() && !s.Overridden
+}
+
+func (k clockKeeper) askMaster(ctx context.Context) (repeatAfter time.Duration) {
+	t, err := k.node.renewer.MasterTime(ctx)
+	if err != nil {
+		k.node.log().Debug("failed to get the time from a master", "error", err)
+		return timeRetryDelay
+	}
+	if !t.IsZero() {
+		k.node.clock.Set(t)
+	}
+	return timeAnsweredDelay
+}
+
+// Run saves the time until ctx ends. It returns [ErrRestart] after the time went back to or from an estimate: an estimate
+// has no monotonic reading, so periodic tasks would wait until the old time comes again.
 func (k clockKeeper) Run(ctx context.Context) error {
 	n := k.node
 	if n.env.Hosted {
@@ -99,14 +138,14 @@ func (k clockKeeper) Run(ctx context.Context) error {
 		} else if switched {
 			n.log().Info("using the system clock again")
 		}
-		needsRestart = needsRestart || saved.Estimated() && s.SetBack != saved.SetBack
-		changed := switched || changes != savedChanges || s.SetBack != saved.SetBack
+		needsRestart = needsRestart || (saved.Estimated() || s.Estimated()) && s.SetBack != saved.SetBack
+		changed := switched || changes != savedChanges || s.SetBack != saved.SetBack || s.Overridden != saved.Overridden
 		if changed || s.Time.Round(0).Sub(saved.Time).Abs() >= idleClockSaveInterval {
 			saved, savedChanges = s, changes
 			k.save()
 		}
 		if needsRestart && k.canRestart(ctx) {
-			n.log().Info("node restarting, because its estimate of the time was ahead")
+			n.log().Info("node restarting, because its time was ahead")
 			n.commands.restarting.Store(true)
 			return ErrRestart
 		}

@@ -381,3 +381,50 @@ func TestWrongClock_AtSetup(t *testing.T) {
 		})
 	}
 }
+
+func (c *clockTrial) wantTrueTime(n *servertest.Node) {
+	c.Helper()
+	if d := n.App().Now().Sub(c.truth.Now()); d.Abs() > 2*time.Second {
+		c.Fatalf("with the system clock at %v, the node is ahead by %v", n.Env.Now(), d)
+	}
+}
+
+func TestWrongClock_OnlineBranchUsesMastersTime(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		relay := c.hq.AddRelay(c)
+		c.branch.Sync(c, c.hq)
+		c.branch.Restart(c, reachingOnly(relay))
+		for _, hours := range []time.Duration{72, 3, -150_000} {
+			c.boot(relay, c.truth.Now().Add(hours*time.Hour))
+			c.boot(c.branch, time.Unix(0, 0))
+			servertest.PassTime(70 * time.Second)
+			relay.Restart(c)
+			c.wantWarning(relay, true)
+			c.wantTrueTime(relay)
+			c.wantTrueTime(c.branch)
+		}
+		c.setClock(relay, c.truth.Now())
+		c.wantWarning(relay, false)
+
+		c.hq.Stop() // a master that only estimates must not change a clock that is right
+		relay.Stop()
+		c.truth.Advance(14 * time.Hour)
+		c.boot(c.hq, time.Unix(0, 0))
+		c.boot(relay, c.truth.Now())
+		servertest.PassTime(10 * time.Second)
+		c.wantTrueTime(relay)
+	})
+}
+
+func TestWrongClock_ExpiredCertificateAsksForApproval(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		c.branch.Stop()
+		c.truth.Advance(540 * 24 * time.Hour)
+		awaitFreshCert(c.T, c.hq)
+		c.boot(c.branch, time.Unix(0, 0))
+		code := awaitEnrollmentCode(c.T, c.hq, c.branch)
+		must(c, c.hq.Client.Certificates().Approve(c.Context(), c.branch.Identity().Node, code))
+		c.branch.Sync(c, c.hq)
+		c.wantTrueTime(c.branch)
+	})
+}

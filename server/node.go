@@ -376,6 +376,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 		}
 	} else {
 		loops = append(loops, n.replica.Run, n.lease.Run, accessChecker{n}.Run, n.syncMonitor.Run, offerSender{n}.Run, n.reports.RunAtBranch)
+		loops = append(loops, clockKeeper{n}.followMasters)
 	}
 	loops = append(loops, n.renewer.Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run, n.blobs.Run)
 	loops = append(loops, n.scrubbers()...)

@@ -45,7 +45,9 @@ func (ca *CA) Reissue(old *x509.Certificate, earliest, latest time.Time) ([]byte
 }
 
 // IsRenewal reports whether an ALPN protocol is one for which expired certificates are accepted.
-func IsRenewal(protocol string) bool { return protocol == ALPNRenew || protocol == ALPNRenewTunnel }
+func IsRenewal(protocol string) bool {
+	return protocol == ALPNRenew || protocol == ALPNRenewTunnel || protocol == ALPNTime
+}
 
 // RenewalTLS returns the configuration for either side of a renewal. The peer must have the key of a certificate that
 // ca issued, but the dates are ignored. It negotiates the first of the server's protos that the client offers, and

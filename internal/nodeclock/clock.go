@@ -24,19 +24,21 @@ type State struct {
 	Floor       time.Time `json:"floor"`                 // the last confirmed time, plus the time spent running since
 	EstimatedAt time.Time `json:"estimated_at,omitzero"` // when Time was last an estimate
 
+	// Overridden means that a master or a user has set Time. The system clock is then ignored until it is changed.
+	Overridden bool `json:"overridden,omitempty"`
 	// SetBack is the sum of the steps by which Time has gone back since the saved state, if larger than [crm.MaxClockError].
 	SetBack time.Duration `json:"-"`
 }
 
-// useSystem sets the time to the system clock.
-func (s *State) useSystem() {
-	if step := wallSub(s.Time, s.System); step > crm.MaxClockError {
+func (s *State) setTime(t time.Time) {
+	if step := wallSub(s.Time, t); step > crm.MaxClockError {
 		s.SetBack += step
 	}
-	s.Time = s.System
+	s.Time = t
+	s.Overridden = s.Estimated()
 }
 
-// Estimated reports whether the system clock is implausible, so that Time is an estimate.
+// Estimated reports whether the system clock is implausible or overridden, so that Time is an estimate.
 func (s State) Estimated() bool { return wallSub(s.Time, s.System) != 0 }
 
 // Latest returns the later of the node's time and the system clock. Use it for a limit that must hold if either is right.
@@ -61,6 +63,8 @@ func New(saved State, system, monotonic func() time.Time) *Clock {
 		c.state.Time = later(c.state.System, saved.Floor)
 	} else if saved.Estimated() && downtime > 0 && downtime <= MaxStep { // a wrong clock still measures the downtime
 		c.state.Time = saved.Time.Add(downtime)
+	} else if downtime != 0 {
+		c.state.Overridden = false
 	}
 	return c
 }
@@ -76,9 +80,12 @@ func (c *Clock) readSources() (system, monotonic time.Time) {
 func (c *Clock) advance() *State {
 	system, readAt := c.readSources()
 	s, elapsed := &c.state, readAt.Sub(c.readAt)
+	if step := wallSub(system, s.System) - elapsed; step.Abs() > crm.MaxClockError {
+		s.Overridden = false
+	}
 	c.readAt, s.System, s.Time, s.Floor = readAt, system, s.Time.Add(elapsed), s.Floor.Add(elapsed)
-	if wallSub(s.Floor, system) <= floorTolerance && wallSub(system, s.Time) <= MaxStep {
-		s.useSystem()
+	if !s.Overridden && wallSub(s.Floor, system) <= floorTolerance && wallSub(system, s.Time) <= MaxStep {
+		s.setTime(s.System)
 		s.Floor = later(s.Floor, system.Add(-MaxStep))
 	} else {
 		s.Time, s.EstimatedAt = s.Time.In(system.Location()), s.Time
@@ -107,6 +114,23 @@ func (c *Clock) Confirm(t time.Time) bool {
 	return c.advance().confirm(t)
 }
 
+// Set takes the time t from a master. It confirms the system clock if that agrees, and otherwise overrides it.
+func (c *Clock) Set(t time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.advance().set(t)
+}
+
+func (s *State) set(t time.Time) {
+	if t = t.Round(0); s.confirm(t) {
+		return
+	}
+	s.setTime(t)
+	if s.Floor.After(t) { // the floor never rises, so that correcting the system clock undoes a wrong t
+		s.Floor = t
+	}
+}
+
 // Corroborate is like Confirm for a less trusted source. It accepts only a system clock that is up to 90 days after the
 // estimate, as after a holiday: two computers with flat batteries agree on 1970.
 func (c *Clock) Corroborate(t time.Time) (changed bool) {
@@ -123,7 +147,7 @@ func (s *State) confirm(t time.Time) bool {
 		s.EstimatedAt = s.System
 	}
 	if agrees {
-		s.useSystem()
+		s.setTime(s.System)
 		s.Floor = s.System
 	}
 	return agrees

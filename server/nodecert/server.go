@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/flow"
+	"github.com/tradepost-crm/tradepost/internal/nodeclock"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
@@ -37,6 +38,7 @@ type response struct {
 	Code    string   `json:"code,omitempty"` // set while the request waits for approval
 
 	DiskKeys json.RawMessage `json:"disk_keys,omitempty"` // an encoded ring; only for auth.ALPNDiskKeys
+	Time     time.Time       `json:"time,omitzero"`       // only for auth.ALPNTime
 }
 
 func (r response) err() error {
@@ -99,6 +101,7 @@ type Issuer struct {
 	CA        *auth.CA
 	Env       config.Env
 	Authorize Authorizer
+	Clock     *nodeclock.Clock
 	// DiskKeys returns the disk keys of a node whose certificate is valid, or an error unless it is a member.
 	DiskKeys func(auth.Identity) (*fieldcrypt.Ring, error)
 }
@@ -110,15 +113,20 @@ func (is Issuer) NewServer() *Server {
 
 func (is Issuer) handle(ctx context.Context, c *tls.Conn) (err error) {
 	if c.ConnectionState().NegotiatedProtocol == auth.ALPNRenewTunnel {
-		c = tls.Server(c, auth.ServerTLS(is.Cert, is.CA.Cert, is.Env.Now, auth.ALPNRenew, auth.ALPNDiskKeys))
+		c = tls.Server(c, auth.ServerTLS(is.Cert, is.CA.Cert, is.Env.Now, auth.ALPNRenew, auth.ALPNTime, auth.ALPNDiskKeys))
 		if err := c.HandshakeContext(ctx); err != nil {
 			return err
 		}
 	}
 	var answer response
-	if state := c.ConnectionState(); state.NegotiatedProtocol == auth.ALPNDiskKeys {
+	switch state := c.ConnectionState(); state.NegotiatedProtocol {
+	case auth.ALPNDiskKeys:
 		answer, err = is.diskKeys(state)
-	} else {
+	case auth.ALPNTime:
+		if now := is.Clock.State(); !now.Estimated() {
+			answer.Time = now.Time.UTC()
+		}
+	default:
 		secret := make([]byte, secretSize)
 		if _, err := io.ReadFull(c, secret); err != nil {
 			return err

@@ -48,16 +48,17 @@ func buildWithSkewedClock(ctx context.Context, t *testing.T) string {
 	return bin
 }
 
-// TestClockSkew skews the clocks of two running branches by 45 minutes in opposite directions. Both change
+// TestClockSkew skews the clocks of two running branches by 4 minutes in opposite directions. Both change
 // the same field while the master is down. The later change in master time must win regardless of the
 // local clocks, and the earlier one must be kept as a conflict. Each branch must report its clock offset.
+// With a larger one, it would take the master's time.
 // The cluster is created three hours in the past, so that its certificates are valid on every clock.
 func TestClockSkew(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	bin := buildWithSkewedClock(ctx, t)
-	clockDir, offsets := t.TempDir(), map[string]time.Duration{"m1": 0, "r-lisbon": 45 * time.Minute, "r-madrid": -45 * time.Minute}
+	clockDir, offsets := t.TempDir(), map[string]time.Duration{"m1": 0, "r-lisbon": 4 * time.Minute, "r-madrid": -4 * time.Minute}
 	setClock := func(name string, offset time.Duration) {
 		file := filepath.Join(clockDir, name)
 		must(t, os.WriteFile(file+".new", []byte(offset.String()), 0o600))
