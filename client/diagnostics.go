@@ -24,7 +24,7 @@ func (di Diagnostics) Status(ctx context.Context, out any) error {
 }
 
 // ConfirmClock tells the node that its system clock is right. now is the current time by another clock. The error has
-// code invalid if the two differ by more than 5 minutes.
+// code invalid if the two differ by more than 5 minutes, unless the caller may move the node's estimate forward to now.
 func (di Diagnostics) ConfirmClock(ctx context.Context, now time.Time) error {
 	q := request{method: "POST", path: path("status", "clock", "confirm"), body: api.ConfirmClockRequest{Time: now}}
 	_, err := di.c.do(ctx, q, nil)

@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -426,5 +427,55 @@ func TestWrongClock_ExpiredCertificateAsksForApproval(t *testing.T) {
 		must(c, c.hq.Client.Certificates().Approve(c.Context(), c.branch.Identity().Node, code))
 		c.branch.Sync(c, c.hq)
 		c.wantTrueTime(c.branch)
+	})
+}
+
+func TestWrongClock_UserGivesTheTime(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		ctx, branch, url := c.Context(), c.branch, c.hq.Client.BaseURL+"/api/v1"
+		must(c, c.hq.Client.Users().SetPassword(ctx, branch.AddSalesUser(c, c.hq, "ana@example.com"), "gravel umbrella sonata"))
+		branch.Sync(c, c.hq)
+		branch.Disconnect(c)
+		jar, err := cookiejar.New(nil)
+		must(c, err)
+		ana := &http.Client{Jar: jar}
+		const password = `"email":"ana@example.com","password":"gravel umbrella sonata"`
+		c.request(ana, "POST", url+"/session", "{"+password+"}")
+		var app struct{ Key auth.TOTP }
+		must(c, json.Unmarshal([]byte(c.request(ana, "POST", url+"/credentials/begin", `{"kind":"totp"}`)), &app))
+		c.request(ana, "POST", url+"/credentials", fmt.Sprintf(`{"kind":"totp","code":%q}`, app.Key.Code(c.truth.Now())))
+		signsIn := func(at time.Time) bool {
+			body := fmt.Sprintf(`{%s,"code":%q,"device_time":%q}`, password, app.Key.Code(at), at.Format(time.RFC3339))
+			resp, err := ana.Post(url+"/session", "application/json", strings.NewReader(body))
+			must(c, err)
+			must(c, resp.Body.Close())
+			return resp.StatusCode == http.StatusCreated
+		}
+		powerCut := func(n *servertest.Node, d time.Duration) {
+			servertest.PassTime(time.Second)
+			n.Stop()
+			c.truth.Advance(d)
+			c.boot(n, time.Unix(0, 0))
+		}
+		if signsIn(c.truth.Now().Add(time.Hour)) {
+			c.Error("a node with the right time accepts a code from another time")
+		}
+		for range 2 {
+			powerCut(c.hq, 14*time.Hour)
+			if signsIn(c.truth.Now().Add(-15*time.Hour)) || !signsIn(c.truth.Now()) {
+				c.Fatal("want only a code from after the estimate to be accepted")
+			}
+			c.request(ana, "GET", url+"/session", "")
+			signsIn(c.truth.Now().Add(time.Hour)) // the time can be moved only once
+			c.wantTrueTime(c.hq)
+		}
+
+		powerCut(branch, 20*24*time.Hour)
+		must(c, branch.Client.Diagnostics().ConfirmClock(ctx, c.truth.Now()))
+		servertest.WantCode(c, branch.Client.Diagnostics().ConfirmClock(ctx, c.truth.Now().Add(-time.Hour)), crm.CodeInvalid)
+		c.wantTrueTime(branch)
+		if _, left := branch.LeaseState(); left > 10*24*time.Hour {
+			c.Errorf("%v of the lease is left, want the downtime to count", left)
+		}
 	})
 }

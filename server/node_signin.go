@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/identity"
@@ -28,7 +27,7 @@ func (n *Node) openSignIn() error {
 		Domain:    n.settings.SignIn.Domain,
 		Registry:  n.registry,
 		Now:       n.env.Now,
-		SystemNow: func() time.Time { return n.clock.State().System },
+		Clock:     n.clock,
 	}
 	if c.Keys = n.keys; n.id.Role != auth.RoleMaster {
 		c.Branch, c.Unlock = n.id.Site, n.sealedKeys.UnlockAtSignIn

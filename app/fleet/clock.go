@@ -5,11 +5,13 @@ import (
 	"context"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// ConfirmClock makes the node use a system clock that appeared to be wrong. It cannot set any other time.
+// ConfirmClock makes the node use a system clock that appeared to be wrong. If the caller has another time, it
+// moves the estimate forward; see nodeclock.Clock.Forward.
 // An offline branch may have no admin. A master requires one, because its time decides what retention deletes.
 func (s Service) ConfirmClock(ctx context.Context, c *app.Call, in api.ConfirmClockRequest) (none app.None, _ error) {
 	if in.Automatic && s.Clock != nil {
@@ -24,6 +26,14 @@ func (s Service) ConfirmClock(ctx context.Context, c *app.Call, in api.ConfirmCl
 	}
 	if s.Clock == nil || !s.Clock.State().Estimated() || s.Clock.Confirm(in.Time) {
 		return none, nil
+	}
+	if s.Clock.Forward(in.Time, false) {
+		return none, nil
+	}
+	restricted, adminErr := c.App.IsRestricted(ctx, c.Actor)
+	isManager, err := accounts.IsSiteManager(ctx, c.App, c.Actor)
+	if err := cmp.Or(adminErr, err); err != nil || s.Clock.Forward(in.Time, isManager || !restricted) {
+		return none, err
 	}
 	return none, app.Invalid("time", "the server and your device show different times: correct the one that is wrong")
 }

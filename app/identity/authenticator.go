@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/internal/nodeclock"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -45,7 +46,7 @@ type Config struct {
 	Passwords *auth.Passwords      // required
 	Registry  *prometheus.Registry // nil: no metrics
 	Now       func() time.Time
-	SystemNow func() time.Time // the system clock, which may be right while Now is an estimate; may be nil
+	Clock     *nodeclock.Clock // the source of Now, which may be an estimate; may be nil
 }
 
 // An Authenticator signs users in to one node.
@@ -97,9 +98,10 @@ func (client Client) host() string {
 // A Login holds the credentials presented in a sign-in attempt. Either Passkey or Password is set.
 type Login struct {
 	Email, Password string
-	Code            string // TOTP code or recovery code
-	Passkey         []byte // the browser's JSON response to the BeginPasskeySignIn challenge
-	FlowSecret      string // the secret returned by BeginPasskeySignIn
+	Code            string    // TOTP code or recovery code
+	DeviceTime      time.Time // the time on the user's device; may be zero
+	Passkey         []byte    // the browser's JSON response to the BeginPasskeySignIn challenge
+	FlowSecret      string    // the secret returned by BeginPasskeySignIn
 }
 
 // A User is an active user with their credentials.
@@ -246,7 +248,7 @@ func (a *Authenticator) verifyPassword(ctx context.Context, client Client, login
 	}
 	if len(found.credentialsOfKind("totp")) > 0 {
 		method = "password+code"
-		if err := a.checkSecondFactor(ctx, found, login.Code); err != nil {
+		if err := a.checkSecondFactor(ctx, found, login.Code, login.DeviceTime); err != nil {
 			return found, method, err
 		}
 	}
@@ -290,10 +292,18 @@ func (a *Authenticator) advanceCounter(id crm.RecordID, counter int64) bool {
 	return true
 }
 
-// checkTOTP is like [auth.TOTP.Check], by either clock: a user must be able to sign in to confirm the system clock.
-func (a *Authenticator) checkTOTP(key auth.TOTP, code string) (step int64) {
-	if step = key.Check(code, a.cfg.Now()); step == 0 && a.cfg.SystemNow != nil {
-		return key.Check(code, a.cfg.SystemNow())
+// checkTOTP is like [auth.TOTP.Check]. While the node estimates the time, it also tries the system clock, and deviceTime if
+// that is later than the estimate. A code that matches deviceTime moves the estimate there.
+func (a *Authenticator) checkTOTP(key auth.TOTP, code string, deviceTime time.Time) (step int64) {
+	if step = key.Check(code, a.cfg.Now()); step != 0 || a.cfg.Clock == nil {
+		return step
+	}
+	now := a.cfg.Clock.State()
+	if step = key.Check(code, now.System); step != 0 || !now.Estimated() || deviceTime.Before(now.Time) {
+		return step
+	}
+	if step = key.Check(code, deviceTime); step != 0 {
+		a.cfg.Clock.Forward(deviceTime, false)
 	}
 	return step
 }

@@ -165,7 +165,7 @@ func (a *Authenticator) AcceptInvitation(ctx context.Context, client Client, sec
 	method := "invitation"
 	if len(usr.credentialsOfKind("totp")) > 0 {
 		method = "invitation+code"
-		if err := a.checkSecondFactor(ctx, usr, code); err != nil {
+		if err := a.checkSecondFactor(ctx, usr, code, time.Time{}); err != nil {
 			return result, err
 		}
 	}
@@ -214,7 +214,7 @@ func hashSecret(secret string) string {
 }
 
 // checkSecondFactor verifies a TOTP code or consumes a recovery code.
-func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code string) error {
+func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code string, deviceTime time.Time) error {
 	if code == "" {
 		return &crm.Error{Code: CodeSecondFactor, Item: "code", Message: "enter the six-digit code from your authenticator app, or a recovery code"}
 	}
@@ -222,7 +222,7 @@ func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code st
 	for _, c := range usr.credentialsOfKind("totp") {
 		if key, err := a.totpKey(c); err != nil {
 			refusal = err // a recovery code still works
-		} else if step := a.checkTOTP(key, code); step > 0 && a.useTOTPStep(c.original, step) {
+		} else if step := a.checkTOTP(key, code, deviceTime); step > 0 && a.useTOTPStep(c.original, step) {
 			return nil
 		}
 	}
@@ -257,10 +257,10 @@ func (a *Authenticator) AddTOTP(ctx context.Context, user crm.RecordID, secret, 
 	if err != nil {
 		return nil, err
 	}
-	step := a.checkTOTP(totp, code)
+	step := a.checkTOTP(totp, code, time.Time{})
 	if step == 0 {
 		const message = "incorrect code: enter the current code from your authenticator app, " +
-			"and check that the device's clock is correct"
+			"and check that the clocks of the device and the server are correct"
 		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "code", Message: message}
 	}
 	usr, err := a.requireUser(ctx, user)

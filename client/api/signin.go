@@ -35,6 +35,8 @@ type Authentication struct {
 	Password string `json:"password,omitempty" format:"password"`
 	Code     string `json:"code,omitempty" doc:"A one-time code or a recovery code"`
 	Passkey  Opaque `json:"passkey,omitempty" doc:"The credential that the browser's WebAuthn API returned"`
+
+	DeviceTime time.Time `json:"device_time,omitzero" doc:"The time on the user's device; a node whose clock is wrong checks the code against it"`
 }
 
 // A SignInRequest holds either credentials, or an invitation with a new password.

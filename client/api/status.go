@@ -161,6 +161,6 @@ type RaftStatus struct {
 
 // A ConfirmClockRequest confirms a system clock that appears to be wrong, as it does after more than 7 days of downtime.
 type ConfirmClockRequest struct {
-	Time      time.Time `json:"time" doc:"The current time by the caller's clock; it must be within 5 minutes of the system clock"`
+	Time      time.Time `json:"time" doc:"The current time by the caller's clock; it confirms the system clock, or moves an estimate forward"`
 	Automatic bool      `json:"automatic,omitempty" doc:"No user checked the time; it counts only from another machine, for up to 90 days of downtime"`
 }

@@ -121,6 +121,21 @@ func (c *Clock) Set(t time.Time) {
 	c.advance().set(t)
 }
 
+// Forward moves an estimate forward to t, the time on a user's device, and reports whether it did. A manager can move it
+// by up to 90 days. Any other user can move it by up to [MaxStep], unless it is overridden already.
+func (c *Clock) Forward(t time.Time, byManager bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.advance()
+	step := wallSub(t, s.Time)
+	allowed := byManager && step <= maxCorroborated || !s.Overridden && step <= MaxStep
+	if !allowed || !s.Estimated() || step < 0 {
+		return false
+	}
+	s.set(t)
+	return true
+}
+
 func (s *State) set(t time.Time) {
 	if t = t.Round(0); s.confirm(t) {
 		return

@@ -14,7 +14,8 @@ import (
 // This file has the sign-in handlers that need cookies.
 
 func (x *exchange) toLogin(p api.Authentication) identity.Login {
-	return identity.Login{Email: p.Email, Password: p.Password, Code: p.Code, Passkey: p.Passkey, FlowSecret: x.server.cookie(x.r, cookieChallenge)}
+	return identity.Login{Email: p.Email, Password: p.Password, Code: p.Code, DeviceTime: p.DeviceTime,
+		Passkey: p.Passkey, FlowSecret: x.server.cookie(x.r, cookieChallenge)}
 }
 
 func (s *Server) signIn(x *exchange, in api.SignInRequest) (api.Session, error) {

@@ -93,7 +93,7 @@ function signin() {
     form.password.focus();
   }
   form.addEventListener("submit", handler(async () => {
-    const credentials = { password: form.password.value };
+    const credentials = { password: form.password.value, device_time: new Date() };
     if (invitation) credentials.invitation = invitation; else credentials.email = form.email.value;
     if (form.code.value) credentials.code = form.code.value;
     try {

@@ -20,6 +20,7 @@ export function WrongClock({ problem }: { problem: NodeProblem }) {
     onSuccess: () => queryClient.invalidateQueries(),
   });
   const agreesWithDevice = !upstream && Math.abs(Date.parse(system ?? "") - Date.now()) < 5 * 60_000;
+  const isBehindDevice = Date.now() - Date.parse(estimate ?? "") > 30_000;
   const { mutate } = confirm;
   useEffect(() => {
     if (agreesWithDevice) mutate(true);
@@ -38,11 +39,12 @@ export function WrongClock({ problem }: { problem: NodeProblem }) {
           { time: format(system), estimate: format(estimate) },
         )}
       </Text>
-      {isAdmin || isBranch ? (
+      {(isAdmin || isBranch) && (agreesWithDevice || isBehindDevice) && (
         <Button variant="default" size="xs" loading={confirm.isPending} onClick={() => confirm.mutate(false)}>
-          {i18n.t("The server's clock is right")}
+          {agreesWithDevice ? i18n.t("The server's clock is right") : i18n.t("Use this device's time")}
         </Button>
-      ) : (
+      )}
+{!isAdmin && !isBranch && (
         <Text size="sm">{i18n.t("If the clock is right, ask an administrator to confirm it here.")}</Text>
       )}
       {confirm.error && (
