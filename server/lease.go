@@ -384,6 +384,9 @@ func (l *lease) checkAccess(deniedState auth.LeaseState) error {
 		return nil
 	}
 	reason := fmt.Sprintf("this branch has had no contact with head office for over %s", formatPeriod(s.age))
+	if s.id.CountedDays != 0 {
+		reason = "this branch has counted a jump of the server's clock as time offline"
+	}
 	if s.LeaseState == auth.LeaseLocked {
 		message := reason + " and cannot verify your permissions: " +
 			"records are hidden until it is back online or an extension code is entered, and no saved changes are lost"

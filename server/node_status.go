@@ -34,6 +34,7 @@ func (n *Node) openMonitor() {
 // Status returns the node's current status.
 func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	s := api.Status{Role: string(n.id.Role), Node: n.id.Node, Site: n.id.Site, City: n.settings.City, Cluster: n.id.Cluster, Version: n.env.Version}
+	s.Time = n.env.Now().UTC()
 	if n.master != nil {
 		fillMasterStatus(&s, n.master.Status())
 		s.NoRecoveryKey = n.keys.Ring().RecoveryKey().Public == ""

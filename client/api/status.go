@@ -25,6 +25,8 @@ type Status struct {
 	LagSeconds      float64    `json:"lag_seconds"`    // time since AsOf
 	Seq             crm.Seq    `json:"seq"`            // sequence number of this node's newest edit; at a master, its newest committed edit
 
+	Time time.Time `json:"time,omitzero"` // the node's time, which new records and documents get
+
 	UnreadableValues int `json:"unreadable_values,omitempty"` // encrypted values that the node cannot decrypt, as of its last background check
 	OrphanedValues   int `json:"orphaned_values,omitempty"`   // encrypted values whose key the masters lack and this replica still has
 

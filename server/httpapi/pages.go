@@ -116,7 +116,9 @@ func (s *Server) templateHandler(name string) pageFunc {
 			Logo             template.URL
 			Mail, NeedsSetup bool
 			Problems         []api.NodeProblem
+			NowMillis        int64
 		}{
+			NowMillis: s.now().UnixMilli(),
 			Texts:     signInTexts(r),
 			Providers: s.cfg.Accounts.Authenticator.Providers(),
 			Next:      safeRedirectPath(r.URL.Query().Get("next")),

@@ -81,6 +81,7 @@ function signin() {
   const form = byId("signin");
   const { invitation, setup, email } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
   addEventListener("hashchange", () => location.reload()); // a link was pasted into this tab
+  const clocksDiffer = Math.abs(document.body.dataset.time - Date.now()) > 60_000;
   if (!isSecureContext) showMessage(t("This page requires HTTPS."));
   if (invitation) {
     document.querySelector("h1").textContent = t("Choose your password");
@@ -99,6 +100,9 @@ function signin() {
     try {
       await createSession(credentials, invitation && "/app/");
     } catch (e) {
+      if (e.code === "unauthorized" && credentials.code && clocksDiffer) {
+        e.message += " " + t("The date or time on this server appears to be wrong. Authenticator app codes may not work until it is corrected.");
+      }
       if (e.code !== "second_factor_required") throw e;
       byId("code-row").hidden = false;
       form.code.focus();

@@ -44,6 +44,12 @@ export const useStatus = () =>
     retry: false,
   });
 
+// useDifferingServerTime returns the server's time if it is more than half an hour from this device's.
+export function useDifferingServerTime() {
+  const { data, dataUpdatedAt } = useStatus();
+  return Math.abs(Date.parse(data?.time ?? "") - dataUpdatedAt) > 30 * 60_000 ? data?.time : undefined;
+}
+
 const itemQuery = (entity: string, id: string) =>
   queryOptions({
     queryKey: ["item", entity, id],

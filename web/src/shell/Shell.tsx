@@ -6,7 +6,7 @@ import { Suspense, useEffect, useState } from "react";
 import { useBookmarks } from "../api/bookmarks";
 import { Problem } from "../api/client";
 import { useSession } from "../api/currentUser";
-import { useSchema, useStatus } from "../api/hooks";
+import { useDifferingServerTime, useSchema, useStatus } from "../api/hooks";
 import { startLiveUpdates } from "../api/live";
 import { useReauthPrompt } from "../api/reauth";
 import { useUserName } from "../api/records";
@@ -60,7 +60,8 @@ function preloadDialogs() {
 function StatusWarnings() {
   const status = useStatus().data;
   const hasProblems = status?.problems || status?.mail_error || (status?.lease && status.lease.state !== "open");
-  return <Suspense>{status && hasProblems && <Problems status={status} />}</Suspense>;
+  const differingTime = useDifferingServerTime();
+  return <Suspense>{status && (hasProblems || differingTime) && <Problems status={status} />}</Suspense>;
 }
 
 // Shell is the layout around every page.

@@ -7,6 +7,7 @@ import { queryClient, useEntity, useItem } from "../../api/hooks";
 import { etagOf, mutate, type Op, updateRecord } from "../../api/records";
 import { useSidebar } from "../../api/sidebar";
 import type { Api, Item } from "../../api/types";
+import { ClockWarning } from "../../ui/ClockWarning";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { Input } from "../../ui/Input";
@@ -106,6 +107,7 @@ export function IssueDialog({ entity, item, onClose }: { entity: string; item: I
   return (
     <ActionDialog title={String(item.number ?? "")} label={i18n.t("Mark as issued")} action={issue} onClose={onClose}>
       <Text size="sm">{i18n.t("An issued document cannot be changed.")}</Text>
+      <ClockWarning />
       <IssueWarnings {...warnings} />
     </ActionDialog>
   );

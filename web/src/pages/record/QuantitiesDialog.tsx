@@ -7,6 +7,7 @@ import { api, fetchPage } from "../../api/client";
 import { queryClient, useEntity } from "../../api/hooks";
 import { createdKey, mutate, newID, type Op } from "../../api/records";
 import type { Item } from "../../api/types";
+import { ClockWarning } from "../../ui/ClockWarning";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Input } from "../../ui/Input";
 import {
@@ -215,6 +216,7 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
           {action === "invoice" && (
             <Text size="xs">{i18n.t("Leave the due date empty to use the payment terms.")}</Text>
           )}
+          <ClockWarning />
           <IssueWarnings {...warnings} />
           {(action === "invoice" || action === "credit") && (
             <Text size="sm">{i18n.t("An issued document cannot be changed.")}</Text>

@@ -2,6 +2,7 @@ import { Alert } from "@mantine/core";
 import type { ComponentType } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
 import type { NodeProblem, Status } from "../../api/types";
+import { ClockWarning } from "../../ui/ClockWarning";
 import { AuditNotSent } from "./AuditNotSent";
 import { NodeCertificate, WebCertificate } from "./Certificate";
 import { KeysLocked, KeysNotSaved } from "./Keys";
@@ -38,6 +39,7 @@ export function Problems({ status }: { status: Status }) {
           </Alert>
         );
       })}
+      {status.connected === false && !problems?.some((p) => p.code === "clock_wrong") && <ClockWarning />}
       {lease && lease.state !== "open" && <LeaseBanner lease={lease} />}
       {isAdmin && error && since && <MailBanner error={error} since={since} />}
     </>
