@@ -43,12 +43,17 @@ func (a *App) RaiseAlert(code crm.Code, message string) {
 	a.queueReviewItem(crm.KindAlert, ClusterActor, "node", crm.RecordID{}, code, message)
 }
 
+// AlertOp returns the op that creates an alert about the cluster, for an edit of [ClusterActor].
+func (a *App) AlertOp(code crm.Code, message string) crm.Op {
+	return a.reviewItemOp(crm.KindAlert, ClusterActor, "node", crm.RecordID{}, code, message)
+}
+
 const codeAutomationStopped crm.Code = "automation_stopped"
 
 // AlertDisabled adds an alert to the edit with which the node disables an automation, so that both are committed or
 // neither. The message must not contain customer data.
 func (a *App) AlertDisabled(req *crm.Request, message string) {
-	req.Ops = append(req.Ops, a.reviewItemOp(crm.KindAlert, ClusterActor, "node", crm.RecordID{}, codeAutomationStopped, message))
+	req.Ops = append(req.Ops, a.AlertOp(codeAutomationStopped, message))
 }
 
 // AlertFailing raises an alert about an automation that stays enabled but cannot run. Until the node restarts, it

@@ -371,6 +371,7 @@ func testEnrollmentRefusals(t *testing.T) {
 	servertest.WantCode(t, manager.Certificates().Approve(ctx, node, code), crm.CodeForbidden)
 	servertest.WantCode(t, certs.Approve(ctx, node, "1"), crm.CodeInvalid)
 	must(t, certs.Approve(ctx, node, code))
+	hq.WantCount(t, "review", `code == "enrollment_requested" && status == "open"`, 0)
 	nodes, err := hq.Client.Nodes().List(ctx)
 	must(t, err)
 	hq.WantAuditEvent(t, "node.approve", nodes[1].ID)

@@ -27,10 +27,11 @@ const (
 
 // An enrollment is the value of [crm.NodeEnrollment].
 type enrollment struct {
-	Request  string    `json:"request"` // Renewal.Request
-	Code     string    `json:"code"`
-	Approved bool      `json:"approved,omitempty"`
-	At       time.Time `json:"at"` // of the approval, or else of the request
+	Request  string       `json:"request"` // Renewal.Request
+	Code     string       `json:"code"`
+	Approved bool         `json:"approved,omitempty"`
+	At       time.Time    `json:"at"` // of the approval, or else of the request
+	Alert    crm.RecordID `json:"alert"`
 }
 
 // enrollmentOf returns the current enrollment of a node, or nil.
@@ -59,6 +60,7 @@ type enrollingNode struct {
 	*crm.Record
 	version    crm.Version
 	enrollment *enrollment // nil if there is none
+	closeAlert []crm.Op    // empty unless the enrollment's alert is open
 }
 
 func readEnrollingNode(ctx context.Context, a *app.App, number crm.NodeID) (n enrollingNode, err error) {
@@ -79,7 +81,15 @@ func readEnrollingNode(ctx context.Context, a *app.App, number crm.NodeID) (n en
 			return &crm.Error{Code: crm.CodeRemoved, Item: fmt.Sprintf("node %d", number), Message: message}
 		}
 		n.version = r.Version(n.Record)
-		n.enrollment, err = enrollmentOf(n.Record, a.Now())
+		if n.enrollment, err = enrollmentOf(n.Record, a.Now()); n.enrollment == nil {
+			return err
+		}
+		alert, err := r.Record(crm.EntityReview, n.enrollment.Alert)
+		if alert != nil && alert.Value(crm.ReviewStatus).Str() == "open" {
+			op := opOn(alert, crm.OpPatch, crm.Input{Field: crm.ReviewStatus, Value: crm.ChoiceValue("resolved")})
+			op.BaseVersion = r.Version(alert)
+			n.closeAlert = []crm.Op{op}
+		}
 		return err
 	})
 	return n, err
@@ -143,15 +153,16 @@ func requestApproval(ctx context.Context, a *app.App, n enrollingNode, r Renewal
 		return "", err
 	}
 	code = fmt.Sprintf("%04d-%04d", random[0]%10_000, random[1]%10_000)
-	req, err := n.replace("node.enroll", enrollment{Request: r.Request, Code: code, At: a.Now().UTC()})
+	alert := a.AlertOp(CodeEnrollmentRequested, fmt.Sprintf("the branch %s asks to reconnect, because its certificate expired on %s; "+
+		"call the branch, then approve the request on the Sync status page at head office", r.Node.Site, r.ExpiresAt.Format(time.DateOnly)))
+	req, err := n.replace("node.enroll", enrollment{Request: r.Request, Code: code, At: a.Now().UTC(), Alert: alert.Record})
 	if err != nil {
 		return "", err
 	}
+	req.Ops = append(req.Ops, alert)
 	if _, err := a.Commit(ctx, app.Caller{Actor: app.ClusterActor, Channel: app.System}, req); err != nil {
 		return "", err
 	}
-	a.RaiseAlert(CodeEnrollmentRequested, fmt.Sprintf("the branch %s asks to reconnect, because its certificate expired on %s; "+
-		"call the branch, then approve the request on the Sync status page at head office", r.Node.Site, r.ExpiresAt.Format(time.DateOnly)))
 	return code, nil
 }
 
@@ -179,6 +190,7 @@ func ApproveEnrollment(ctx context.Context, c *app.Call, in Input[api.Enrollment
 	if err != nil {
 		return err
 	}
+	req.Ops = append(req.Ops, n.closeAlert...)
 	c.MembershipOperation = true
 	_, err = c.Commit(ctx, req)
 	return err
