@@ -59,6 +59,7 @@ type clusterStatus struct {
 
 // statusGrid returns the status table of a node, with the most important rows first.
 func statusGrid(status clusterStatus, now time.Time) *cli.Grid {
+	now = cmp.Or(status.Time, now) // the node's clock may differ from this machine's
 	s := status.Status
 	g := cli.NewGrid("field", "value")
 	g.NoTruncate = true
@@ -233,7 +234,7 @@ func addReplicaRows(g *cli.Grid, s api.Status, now time.Time) {
 	if s.Outbox.Entries > 0 {
 		outbox = fmt.Sprintf("%s pending, %s", cli.FormatCount(s.Outbox.Entries, "edit"), cli.FormatBytes(int64(s.Outbox.Bytes)))
 		if !s.Outbox.Oldest.IsZero() {
-			outbox += ", oldest created " + formatSeconds(cmp.Or(s.Time, now).Sub(s.Outbox.Oldest).Seconds()) + " ago"
+			outbox += ", oldest created " + formatSeconds(now.Sub(s.Outbox.Oldest).Seconds()) + " ago"
 		}
 	}
 	if s.Abandoned > 0 {
