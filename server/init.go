@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -39,6 +40,11 @@ func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, e
 	dir := o.Settings.Dir
 	if err := datadir.Prepare(op, dir); err != nil {
 		return datadir.Identity{}, err
+	}
+	if o.Settings.Country == "" && o.Settings.City != "" {
+		if city, _, err := atlas.Find(o.Settings.City, ""); err == nil { // otherwise the admin chooses the country during setup
+			o.Settings.Country = city.Country
+		}
 	}
 	id := datadir.Identity{
 		Cluster:   o.Cluster,

@@ -144,7 +144,7 @@ func openWithKeys(s config.Settings, env config.Env, keys *keystore.Store) (*Nod
 		return nil, err
 	}
 	defer release()
-	if s.City == "" {
+	if s.City == "" || s.City == id.City {
 		s.City, s.Country = id.City, cmp.Or(s.Country, id.Country)
 	}
 	n := &Node{id: id, settings: s, env: env, registry: prometheus.NewRegistry()}

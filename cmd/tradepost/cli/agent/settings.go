@@ -40,7 +40,7 @@ var stringSettingFlags = []stringSettingFlag{
 	{"advertise-sync", "address to advertise for --sync", func(s *config.Settings) *string { return &s.Advertise.Sync }},
 	{"advertise-raft", "address to advertise for --raft", func(s *config.Settings) *string { return &s.Advertise.Raft }},
 	{"advertise-gossip", "address to advertise for --gossip", func(s *config.Settings) *string { return &s.Advertise.Gossip }},
-	{"city", "city of the node; init also makes it the country of the first site", func(s *config.Settings) *string { return &s.City }},
+	{"city", "city of the node; init also gives the first site this city and its country", func(s *config.Settings) *string { return &s.City }},
 	{"country", "ISO 3166 country code of the node, for display", func(s *config.Settings) *string { return &s.Country }},
 	{"raft-timing", "Raft timeouts: single-region (voters within 30 ms) or multi-region (masters only)",
 		func(s *config.Settings) *string { return &s.RaftTiming }},
