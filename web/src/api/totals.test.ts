@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { addDecimals, groupsOf, withConvertedSums } from "./totals";
+import { addDecimals, groupsOf, withConvertedSums, withoutCanceled } from "./totals";
 import type { Field } from "./types";
 
 test("decimals are added exactly", () => {
@@ -38,4 +38,15 @@ test("records without a rate stay in the counts, and are reported as left out of
   const leftOut = { records: 2, currencies: ["JPY"] };
   expect(totals.grandTotal).toEqual({ count: 3, sums: [[euros]], leftOut });
   expect(totals.groups).toEqual([rated, { ...unrated, sums: [[]], leftOut }]);
+});
+
+test("canceled documents are counted, but summed only if the list has no others", () => {
+  const group = (value: string, count: number, ...sums: string[]) => ({ value, condition: value, count, sums: [sums] });
+  const all = { groups: [group("a", 2, "30"), group("b", 1, "5")], grandTotal: group("", 3, "35") };
+  expect(withoutCanceled(all, { groups: [group("a", 1, "10")], grandTotal: group("", 1, "10") })).toEqual({
+    groups: [group("a", 2, "10"), group("b", 1)],
+    grandTotal: group("", 3, "10"),
+    canceled: 2,
+  });
+  expect(withoutCanceled(all, { groups: [], grandTotal: group("", 0) })).toEqual(all);
 });

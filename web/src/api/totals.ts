@@ -1,5 +1,5 @@
-import { quoted } from "../ui/filter/text";
-import { useCompanyCurrency } from "./hooks";
+import { allOf, quoted } from "../ui/filter/text";
+import { useCompanyCurrency, useEntity } from "./hooks";
 import { type Report, useReport } from "./lists";
 import type { Entity, Field, Money } from "./types";
 
@@ -18,6 +18,7 @@ export interface Totals {
   groups: GroupTotals[];
   grandTotal: Sums;
   convertedTo?: string; // the currency that the amounts were converted to
+  canceled?: number; // void or canceled documents that are counted, but not in the sums
 }
 
 interface TotalsParams {
@@ -47,6 +48,41 @@ export function useTotals({ entity, filter, fields, group, alwaysConvert }: Tota
     totals = withConvertedSums(exact, groupsOf(converted, fields), currency, unrated);
   }
   return { totals, error: report.error, refetch: report.refetch };
+}
+
+const canceledStatuses: Record<string, string> = { invoice: "void", credit_note: "void", order: "cancelled" };
+
+// useListTotals is like useTotals, but leaves void and canceled documents out of the sums.
+export function useListTotals(params: TotalsParams, enabled = true) {
+  const hasStatus = useEntity(params.entity)?.fields.some((f) => f.name === "status");
+  const status = hasStatus && params.fields.length > 0 && canceledStatuses[params.entity];
+  const all = useTotals(params, enabled);
+  const filter = status ? allOf(params.filter, `status != ${quoted(status)}`) : params.filter;
+  const valid = useTotals({ ...params, filter }, enabled);
+  return {
+    totals: all.totals && valid.totals && withoutCanceled(all.totals, valid.totals),
+    error: all.error ?? valid.error,
+    refetch: () => Promise.all([all.refetch(), valid.refetch()]),
+  };
+}
+
+// withoutCanceled returns the groups and counts of all with the sums of valid. A list of only canceled documents
+// keeps its sums.
+export function withoutCanceled(all: Totals, valid: Totals): Totals {
+  const canceled = all.grandTotal.count - valid.grandTotal.count;
+  if (canceled <= 0 || valid.grandTotal.count === 0) return all;
+  const merge = <T extends Sums>(counted: T, summed?: Sums): T => ({
+    ...counted,
+    sums: summed?.sums ?? counted.sums.map(() => []),
+    leftOut: summed?.leftOut,
+  });
+  const groups = new Map(valid.groups.map((g) => [g.condition, g]));
+  return {
+    groups: all.groups.map((g) => merge(g, groups.get(g.condition))),
+    grandTotal: merge(all.grandTotal, valid.grandTotal),
+    convertedTo: valid.convertedTo,
+    canceled,
+  };
 }
 
 // withConvertedSums returns the groups and counts of exact with the sums of converted, which lacks the records that

@@ -87,6 +87,12 @@ export function Sum({
   );
 }
 
+// Canceled says how many void or canceled documents a total omits.
+export function Canceled({ count }: { count?: number }) {
+  if (!count) return null;
+  return <span className={css.leftOut}>{i18n.t("Excludes void or canceled: {count, number}", { count })}</span>;
+}
+
 // LeftOut says what a converted total omits for lack of an exchange rate. It renders nothing without currencies.
 export function LeftOut({ records, currencies: codes }: { records?: number; currencies?: string[] }) {
   if (!codes?.length) return null;

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Skeleton } from "@mantine/core";
 import { useState } from "react";
 import { type ListParams, useRecords } from "../../api/lists";
-import { type GroupTotals, isAdditive, type Totals, useTotals } from "../../api/totals";
+import { type GroupTotals, isAdditive, type Totals, useListTotals } from "../../api/totals";
 import type { Entity, Field } from "../../api/types";
 import { LeftOut, Sum } from "../../ui/FieldValue";
 import { allOf } from "../../ui/filter/text";
@@ -33,7 +33,7 @@ const initiallyOpen = 10; // groups; each open group is one request
 export function GroupedTable({ entity, groupField, fields: allFields, query }: Props) {
   const fields = allFields.filter((f, i) => i === 0 || f.name !== groupField.name);
   const summed = fields.filter(isAdditive);
-  const { totals, error, refetch } = useTotals({
+  const { totals, error, refetch } = useListTotals({
     entity: entity.name,
     filter: query.filter,
     fields: summed,

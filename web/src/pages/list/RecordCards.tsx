@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { useEffect, useRef } from "react";
-import { amountField, useTotals } from "../../api/totals";
-import { FieldValue, LeftOut, Sum } from "../../ui/FieldValue";
+import { amountField, useListTotals } from "../../api/totals";
+import { Canceled, FieldValue, LeftOut, Sum } from "../../ui/FieldValue";
 import { pluralOf } from "../../ui/labels";
 import { statusField } from "../../ui/Rows";
 import { CardBody } from "./CardBody";
@@ -24,7 +24,10 @@ export function RecordCards({ entity, filter, rows: { items, count, show } }: Re
   useEffect(() => show(from, Math.min(to + 20, count - 1)), [from, to, count, show]);
   const status = statusField(entity);
   const amount = amountField(entity);
-  const { totals } = useTotals({ entity: entity.name, filter, fields: amount ? [amount] : [] }, amount !== undefined);
+  const { totals } = useListTotals(
+    { entity: entity.name, filter, fields: amount ? [amount] : [] },
+    amount !== undefined,
+  );
   return (
     <div className={classes.scroll} ref={scroll}>
       <ul
@@ -59,6 +62,7 @@ export function RecordCards({ entity, filter, rows: { items, count, show } }: Re
         <div className={classes.cardsTotal}>
           {i18n.t("Total")} <Sum amounts={totals?.grandTotal.sums[0]} totals={totals} exact />
           <LeftOut {...totals?.grandTotal.leftOut} />
+          <Canceled count={totals?.canceled} />
         </div>
       )}
     </div>

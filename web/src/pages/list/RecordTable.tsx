@@ -4,7 +4,7 @@ import { useVirtualizer } from "@tanstack/react-virtual";
 import { type CSSProperties, useCallback, useEffect, useRef } from "react";
 import { useBookmarked } from "../../api/bookmarks";
 import type { Rows } from "../../api/lists";
-import { isAdditive, useTotals } from "../../api/totals";
+import { isAdditive, useListTotals } from "../../api/totals";
 import type { Entity, Field } from "../../api/types";
 import { useDensity } from "../../shell/preferences";
 import { pluralOf } from "../../ui/labels";
@@ -87,7 +87,7 @@ export function RecordTable({
   const [starred, setFavorite] = useBookmarked("favorite", entity.name);
   const summed = fields.filter(isAdditive);
   const hasFooter = summed.length > 0;
-  const { totals } = useTotals({ entity: entity.name, filter, fields: summed }, hasFooter);
+  const { totals } = useListTotals({ entity: entity.name, filter, fields: summed }, hasFooter);
   useEffect(() => {
     if (previewed !== undefined) rows.scrollToIndex(previewed);
   }, [previewed, rows]);

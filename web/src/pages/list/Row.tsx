@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { memo } from "react";
 import { isAdditive, type Totals } from "../../api/totals";
 import type { Entity, Field, Item } from "../../api/types";
-import { LeftOut, Sum } from "../../ui/FieldValue";
+import { Canceled, LeftOut, Sum } from "../../ui/FieldValue";
 import { Star } from "../../ui/Star";
 import { titleOf } from "../../ui/title";
 import { PreviewButton, TitleLink } from "./Cell";
@@ -82,6 +82,7 @@ export function TotalsRow({ fields, totals, rowIndex }: { fields: Field[]; total
       <td colSpan={rowIndex ? 2 : 1}>
         {currency ? i18n.t("Total, converted to {currency}", { currency }) : i18n.t("Total")}
         <LeftOut {...totals?.grandTotal.leftOut} />
+        <Canceled count={totals?.canceled} />
       </td>
       {fields.slice(1).map((f) => (
         <td key={f.name} className={classes.number}>
