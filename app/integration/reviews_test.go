@@ -398,3 +398,51 @@ func TestReviews_RetriedRecordStaysAtItsBranch(t *testing.T) {
 		c.branch.WantCount(c.T, "account", `description == "added"`, 2)
 	})
 }
+
+// heldDocuments returns a line for each document, in alphabetical order.
+func heldDocuments(t *testing.T, records []api.HeldRecords) string {
+	var lines []string
+	for _, held := range records {
+		for _, doc := range held.Documents {
+			var money struct{ Amount string }
+			must(t, json.Unmarshal(append(doc.Fields["total"], doc.Fields["amount"]...), &money))
+			lines = append(lines, fmt.Sprintf("%s %s %s%s %s", doc.Title, doc.Account, doc.Fields["status"], doc.Fields["stage"], money.Amount))
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
+}
+
+const ropeDocuments = `INV-LISBON-000001 Quay "issued" 20.00
+ORD-LISBON-000001 Quay "confirmed" 20.00
+PAY-LISBON-000001 Quay  20.00`
+
+func TestReviewDecision_DismissalListsUnsavedDocuments(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		deal := c.hq.Create(c.T, "opportunity", api.Fields{"name": "Refit", "account": c.account("A"), "amount": "7.50 EUR", "close_date": "2026-12-01"})
+		c.offline(func() {
+			sellRope(c.T, c.manager, c.manager, c.manager.add(c.T, "account", api.Fields{"name": "Quay", "description": "bad"}))
+			c.branch.Patch(c.T, "opportunity", deal, api.Fields{"stage": "Closed Won", "description": "bad"})
+			for _, entity := range []string{"account", "opportunity"} {
+				c.hq.Create(c.T, "rule", api.Fields{"name": entity, "entity": entity, "kind": "validation",
+					"expression": `description != "bad"`, "message": "no"})
+			}
+		})
+		p := c.preview(client.ReviewChoice{Dismiss: true}, "0 0 0 0")
+		c.want(heldDocuments(c.T, p.Unsaved), ropeDocuments+"\n"+`Refit A "Closed Won" 7.50`)
+		if !slices.ContainsFunc(p.Discarded.Items, func(e api.ReviewEffect) bool { return e.Title == "Quay" }) {
+			c.Errorf("no item has the name of the unsaved account: %+v", p.Discarded.Items)
+		}
+	})
+}
+
+func TestReviews_WorkListsItsDocuments(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		ivo := addColleague(c.T, c.hq, c.branch, "ivo", "manager")
+		c.offline(func() {
+			sellRope(c.T, ivo, ivo, ivo.add(c.T, "account", api.Fields{"name": "Quay"}))
+			c.hq.Patch(c.T, "user", ivo.id, api.Fields{"active": false})
+		})
+		c.want(heldDocuments(c.T, openDisputes(c.T, c.manager.Client, 1)[0].Work.Records), ropeDocuments)
+	})
+}

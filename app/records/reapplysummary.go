@@ -49,7 +49,10 @@ func summarizeWork(rd *app.Reader, entries []*crm.Record) (*api.OfflineWork, err
 	if err != nil {
 		return nil, err
 	}
-	work := &api.OfflineWork{User: actor, Name: actor, Records: countHeldRecords(rd.Schema(), entries)}
+	work := &api.OfflineWork{User: actor, Name: actor}
+	if work.Records, err = summarizeHeld(rd, entries); err != nil {
+		return nil, err
+	}
 	for _, entry := range entries {
 		if isByAuthorOfWork(entry) {
 			work.Changes++
@@ -92,37 +95,6 @@ func authorOfWork(rd *app.Reader, entry *crm.Record) (string, error) {
 		}
 	}
 	return crm.ErasedText, nil
-}
-
-// countHeldRecords counts the distinct records that the entries' edits change. Numbered documents come first.
-func countHeldRecords(schema *crm.Schema, entries []*crm.Record) []api.HeldRecords {
-	deleted := map[*crm.Entity]map[string]bool{}
-	for _, entry := range entries {
-		for _, op := range parseReviewOps(entry.Value(crm.ReviewOps).Str()) {
-			e := schema.Entity(op.Entity)
-			if deleted[e] == nil {
-				deleted[e] = map[string]bool{}
-			}
-			deleted[e][op.Record] = op.Op == crm.OpDelete.String() || op.Op == "merge"
-		}
-	}
-	documents, others := []api.HeldRecords{}, []api.HeldRecords{}
-	for _, e := range schema.Entities {
-		counts := api.HeldRecords{Entity: e.Name, Count: len(deleted[e])}
-		for _, isDeleted := range deleted[e] {
-			if isDeleted {
-				counts.Deleted++
-			}
-		}
-		switch {
-		case counts.Count == 0:
-		case slices.ContainsFunc(e.Fields, func(f *crm.Field) bool { return f.Series != "" }):
-			documents = append(documents, counts)
-		default:
-			others = append(others, counts)
-		}
-	}
-	return append(documents, others...)
 }
 
 func workMessage(schema *crm.Schema, work *api.OfflineWork) string {

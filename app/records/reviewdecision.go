@@ -48,6 +48,7 @@ type itemPlan struct {
 	api.ReviewEffect
 	ops          []crm.Op      // the changes of the item's record
 	edits        []crm.Request // ops, with the changes of the entries
+	discarded    []*crm.Record // the entries whose held edits will not be saved
 	irreversible bool
 	retries      bool // the item's held edits are applied one by one; edits has only the first, for a trial
 }
@@ -72,6 +73,7 @@ func PreviewDecision(ctx context.Context, c *app.Call, in PreviewDecisionInput) 
 	}
 	none := api.ReviewEffects{Items: []api.ReviewEffect{}}
 	out := api.ReviewPreview{Decision: b.id, Tokens: []string{}, Changed: none, Irreversible: none, Discarded: none, Kept: none, Skipped: none}
+	var discarded []*crm.Record
 	for _, p := range plans {
 		if err := p.skipIfRefused(p.try(ctx, c)); err != nil {
 			return out, err
@@ -93,11 +95,13 @@ func PreviewDecision(ctx context.Context, c *app.Call, in PreviewDecisionInput) 
 		switch p.Reason {
 		case "":
 			out.Tokens = append(out.Tokens, b.token(p))
+			discarded = append(discarded, p.discarded...)
 		case skipEdited:
 			out.Edited++
 		}
 	}
-	return out, nil
+	out.Unsaved, err = app.Query(ctx, c, func(rd *app.Reader) ([]api.HeldRecords, error) { return summarizeHeld(rd, discarded) })
+	return out, err
 }
 
 // Decide applies a bulk decision to the previewed items, each in its own edit. It skips an item whose effect is no
@@ -195,6 +199,13 @@ func (b *bulkDecision) planAll(q *reviewQueue, in PreviewDecisionInput) (plans [
 }
 
 func (b *bulkDecision) plan(q *reviewQueue, d *dispute, p *itemPlan) (err error) {
+	if d.record == nil {
+		title, err := heldTitle(q.Reader, d.entries)
+		if err != nil {
+			return err
+		}
+		p.Title = cmp.Or(title, p.Title)
+	}
 	action := "keep_current"
 	switch {
 	case crm.DisputeKindOf(d.entries[0]) == crm.DisputeWork:
@@ -206,7 +217,7 @@ func (b *bulkDecision) plan(q *reviewQueue, d *dispute, p *itemPlan) (err error)
 	case b.site == "":
 		action, p.irreversible = "dismiss", holdsFile(q.Schema(), d.entries)
 		if kind := kindOfEntry(d.entries[0]); kind == "parked" || kind == "rejected" {
-			p.Ops = combinedOps(d.entries)
+			p.Ops, p.discarded = combinedOps(d.entries), d.entries
 		}
 	case crm.DisputeKindOf(d.entries[0]) == crm.DisputeBlocked:
 		return b.retryBlocked(q, d, p)

@@ -13,6 +13,7 @@ type ReviewPreview struct {
 	Changed      ReviewEffects `json:"changed" doc:"Items whose record changes"`
 	Irreversible ReviewEffects `json:"irreversible" doc:"Further items, whose effect cannot be undone"`
 	Discarded    ReviewEffects `json:"discarded" doc:"Items whose held edits will not be saved"`
+	Unsaved      []HeldRecords `json:"unsaved,omitempty" doc:"The records that the discarded edits would have created or changed"`
 	Kept         ReviewEffects `json:"kept" doc:"Items that close without a change"`
 	Skipped      ReviewEffects `json:"skipped" doc:"Items that stay open"`
 	Edited       int           `json:"edited" doc:"Number of items that are skipped unless overwrite is set"`

@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"encoding/json"
+	"time"
+)
 
 // OfflineWork summarizes the edits that a user made at a branch before it learned that the user had lost access.
 type OfflineWork struct {
@@ -13,9 +16,18 @@ type OfflineWork struct {
 	Records       []HeldRecords `json:"records" doc:"The records that all these edits affect, numbered documents first"`
 }
 
-// HeldRecords counts the records of one entity in [OfflineWork].
+// HeldRecords counts the records of one entity that held edits change.
 type HeldRecords struct {
-	Entity  string `json:"entity"`
-	Count   int    `json:"count"`
-	Deleted int    `json:"deleted,omitempty" doc:"How many of them the edits delete or merge"`
+	Entity    string         `json:"entity"`
+	Count     int            `json:"count"`
+	Deleted   int            `json:"deleted,omitempty" doc:"How many of them the edits delete or merge"`
+	Documents []HeldDocument `json:"documents,omitempty" doc:"The first 100, if the entity has a total or an amount"`
+}
+
+// A HeldDocument describes a record, such as an invoice, a payment or an opportunity, as held edits would leave it.
+type HeldDocument struct {
+	Record  string                     `json:"record"`
+	Title   string                     `json:"title"`
+	Account string                     `json:"account,omitempty" doc:"The customer's name"`
+	Fields  map[string]json.RawMessage `json:"fields" doc:"The status or stage, and the total or amount"`
 }

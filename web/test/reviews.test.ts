@@ -130,7 +130,9 @@ test("a manager resolves 300 mixed conflicts in at most 20 clicks, and undoes th
   await page.getByText("Page 2 of 12").waitFor();
 });
 
-test("a manager accepts a dismissed user's work, completes a blocked edit, and is warned of a final status", async ({ browser }) => {
+test("a manager accepts a dismissed user's work, completes a blocked edit, and is warned of a final status", async ({
+  browser,
+}) => {
   const [cluster, stop] = await startCluster(1, 1);
   onTestFinished(stop);
   await cluster.run("m1", "review", "resolve", "--dismiss-all");
@@ -171,6 +173,12 @@ test("a manager accepts a dismissed user's work, completes a blocked edit, and i
   await page.getByRole("button", { name: "Use head office’s values" }).click();
   await page.getByRole("checkbox", { name: /^Also replace values/ }).check();
   await page.getByRole("region", { name: "Cannot be undone" }).getByText("Confirmed").waitFor();
+  await page.getByRole("button", { name: "Cancel" }).click();
+  await page.getByRole("button", { name: "Dismiss all" }).click();
+  await page
+    .getByRole("alert", { name: "will not be saved" })
+    .getByText(/^ORD-.* · Quay Stores/)
+    .waitFor();
   await page.getByRole("button", { name: "Cancel" }).click();
   await card.getByRole("button", { name: "Accept this work" }).click();
   await card.waitFor({ state: "detached" });

@@ -102,6 +102,9 @@ func writeReviewPreview(w io.Writer, p api.ReviewPreview) {
 	writeEffects(w, "edits that will be discarded", p.Discarded)
 	writeEffects(w, "cannot be undone", p.Irreversible)
 	writeEffects(w, "skipped", p.Skipped)
+	for _, held := range p.Unsaved {
+		fmt.Fprintf(w, "%s records whose changes will not be saved: %d\n", held.Entity, held.Count)
+	}
 	fmt.Fprintf(w, "%s would be closed, and %d would stay open\n", cli.FormatCount(len(p.Tokens), "review item"), p.Skipped.Total)
 	if p.Edited > 0 {
 		fmt.Fprintf(w, "pass --overwrite to replace %s edited after the conflict\n", cli.FormatCount(p.Edited, "value"))

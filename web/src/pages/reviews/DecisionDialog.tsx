@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Button, Checkbox, Group, Progress, Stack, Text } from "@mantine/core";
+import { Alert, Button, Checkbox, Group, Progress, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { useDecide, useDecisionPreview } from "../../api/reviewDecisions";
 import type { ReviewFilter } from "../../api/reviews";
@@ -7,6 +7,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FormDialog } from "../../ui/form/FormDialog";
 import { RowsSkeleton } from "../../ui/Panel";
 import { Effects } from "./Effects";
+import { HeldRecords } from "./HeldRecords";
 import { decisionLabel } from "./labels";
 
 interface Props {
@@ -35,10 +36,20 @@ export default function DecisionDialog({ filter, site, onClose }: Props) {
         {preview && !result && (
           <>
             <Text>
-              {i18n.t(
-                "Nothing has changed yet. You can undo the decision later, but not what workflows do in response.",
-              )}
+              {decide.isPending && i18n.t("Applying the decision. Keep this page open.")}
+              {decide.isError && i18n.t("Some items may already be closed. Try again to resolve the rest.")}
+              {decide.isIdle &&
+                i18n.t(
+                  "Nothing has changed yet. You can undo the decision later, but not what workflows do in response.",
+                )}
             </Text>
+            {preview.unsaved && (
+              <Alert color="red" title={i18n.t("These new or changed records will not be saved")}>
+                {preview.unsaved.map((held) => (
+                  <HeldRecords key={held.entity} held={held} />
+                ))}
+              </Alert>
+            )}
             <Effects title={i18n.t("Cannot be undone")} {...preview.irreversible} />
             <Effects title={i18n.t("Edits that will be discarded")} {...preview.discarded} />
             <Effects title={i18n.t("Will change")} {...preview.changed} />
@@ -63,6 +74,7 @@ export default function DecisionDialog({ filter, site, onClose }: Props) {
             </Button>
             {preview && !result && (
               <Button
+                color={preview.unsaved && "red"}
                 disabled={preview.tokens.length === 0}
                 loading={decide.isPending}
                 onClick={() => decide.mutate(preview, { onSuccess: ({ skipped }) => skipped.length > 0 || onClose() })}
