@@ -74,24 +74,36 @@ func setsNumber(op crm.OpJSON, f *crm.Field, number crm.Value) bool {
 }
 
 func (a *App) checkDocumentNumber(unscoped *store.Reader, e *crm.Entity, f *crm.Field, number crm.Value) error {
-	site, ok := f.SiteOfNumber(number.Str())
+	site, node, ok := f.IssuerOfNumber(number.Str())
 	if !ok || !a.cfg.Master && strings.EqualFold(site, a.cfg.Site) {
 		return nil
 	}
 	if _, inUse, err := unscoped.Lookup(e, f, number); inUse || err != nil {
 		return err // if the number is already in use, the decision rejects it as a duplicate
 	}
+	issuer, err := findIssuer(unscoped, site, node)
+	if issuer == nil || issuer.Value(crm.NodeStatus).Str() == "removed" {
+		return err
+	}
+	message := fmt.Sprintf("%s belongs to the number series of branch %s, which may issue it too; "+
+		"leave the number empty, or create the record at that branch",
+		number.Str(), issuer.Value(crm.NodeSite).Str())
+	return &crm.Error{Code: crm.CodeInvalid, Item: f.Name, Message: message}
+}
+
+// findIssuer returns the site's replica with that node number, or its first replica if number is "". It may return nil.
+func findIssuer(unscoped *store.Reader, site, number string) (issuer *crm.Record, _ error) {
 	for node, err := range unscoped.Scan(unscoped.Schema().EntityByID(crm.EntityNode)) {
 		if err != nil {
-			return err
+			return nil, err
 		}
-		name := node.Value(crm.NodeSite).Str()
-		if strings.EqualFold(name, site) && node.Value(crm.NodeRole).Str() == "replica" && node.Value(crm.NodeStatus).Str() != "removed" {
-			message := fmt.Sprintf("%s belongs to the number series of branch %s, which may issue it too; "+
-				"leave the number empty, or create the record at that branch",
-				number.Str(), name)
-			return &crm.Error{Code: crm.CodeInvalid, Item: f.Name, Message: message}
+		if !strings.EqualFold(node.Value(crm.NodeSite).Str(), site) || node.Value(crm.NodeRole).Str() != "replica" {
+			continue
+		}
+		n := node.Value(crm.NodeNumber)
+		if n.String() == number || number == "" && (issuer == nil || n.Int() < issuer.Value(crm.NodeNumber).Int()) {
+			issuer = node
 		}
 	}
-	return nil
+	return issuer, nil
 }

@@ -13,7 +13,7 @@ import (
 // can be read without knowing its format, and two nodes never produce the same number, even with different formats.
 var (
 	numberFormat = regexp.MustCompile(`^([A-Z][A-Z0-9]{0,11})?((?:[-/.0-9]|\{YYYY\}|\{YY\}|\{MM\}){0,12})\{(0{1,12})\}(/\{YYYY\}|/\{YY\})?$`)
-	siteNumber   = regexp.MustCompile(`^([A-Z][A-Z0-9]*[-/.][-/.0-9]*)([A-Z][A-Z0-9-]*)(?:\.\d+)*-(\d+)(?:/\d+)?$`)
+	siteNumber   = regexp.MustCompile(`^([A-Z][A-Z0-9]*[-/.][-/.0-9]*)([A-Z][A-Z0-9-]*)(?:\.(\d+))?(?:\.\d+)*-(\d+)(?:/\d+)?$`)
 )
 
 const defaultNumberDigits = 6
@@ -67,12 +67,13 @@ func (n Numbering) Parser() func(number string) int64 {
 	}
 }
 
-// SiteOfNumber returns the site name, in upper case, of a number that a replica could issue for the field. Case is
-// ignored. Once the field has its own format, every format counts, because an offline replica may use an earlier one.
-func (f *Field) SiteOfNumber(number string) (site string, ok bool) {
+// IssuerOfNumber returns the site name, in upper case, and the node number in a number that a replica could issue for the
+// field. node is "" for the site's first replica. Case is ignored. Once the field has its own format, every format counts,
+// because an offline replica may use an earlier one.
+func (f *Field) IssuerOfNumber(number string) (site, node string, ok bool) {
 	m := siteNumber.FindStringSubmatch(strings.ToUpper(FoldText(number)))
-	if m == nil || f.NumberFormat == "" && (m[1] != f.Series+"-" || len(m[3]) < defaultNumberDigits) {
-		return "", false
+	if m == nil || f.NumberFormat == "" && (m[1] != f.Series+"-" || len(m[4]) < defaultNumberDigits) {
+		return "", "", false
 	}
-	return m[2], true
+	return m[2], m[3], true
 }

@@ -26,7 +26,7 @@ func TestNumbering(t *testing.T) {
 		other := &crm.Field{Series: "INV", NumberFormat: "X{0}"}
 		for _, issuer := range []string{"", "YORK", "NEW-YORK", "YORK-2026", "YORK.7"} {
 			number := f.Numbering(issuer).Format(42, day).Str()
-			site, _ := other.SiteOfNumber(number)
+			site, _, _ := other.IssuerOfNumber(number)
 			if counter := f.Numbering(issuer).Parser()(number); counter != 42 || site != strings.TrimSuffix(issuer, ".7") {
 				t.Errorf("%s has counter %d and site %q, want 42 and %q", number, counter, site, issuer)
 			}

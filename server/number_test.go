@@ -102,7 +102,13 @@ func TestNumber_ReplacedDiskStartsNewSeries(t *testing.T) {
 		}
 		_, err = issue(branch, unsynced)
 		must(t, err)
-		_, err = issue(master, "INV-LISBON.3-000002")
-		servertest.WantCode(t, err, crm.CodeInvalid)
+		for _, reserved := range []string{"INV-LISBON.3-000002", "INV-LISBON.3.2-000001"} {
+			_, err = issue(master, reserved)
+			servertest.WantCode(t, err, crm.CodeInvalid)
+		}
+		for _, free := range []string{"INV-LISBON-000002", "INV-LISBON.2.3-000001"} {
+			_, err = issue(master, free)
+			must(t, err)
+		}
 	})
 }
