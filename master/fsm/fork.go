@@ -35,6 +35,8 @@ type Restored struct {
 	Rev               crm.Rev      `json:"rev"`           // the last revision that both timelines share
 	Removed           []crm.NodeID `json:"removed"`       // the other masters, which must join again
 	InvalidatedTokens int          `json:"tokens"`        // number of open join tokens that were invalidated
+
+	SkippedNumbers []NumberRange `json:"skipped_numbers"` // lost documents may have some of them
 }
 
 // Apply moves the database to a new timeline. The error has code forbidden unless Node is an active master in it.
@@ -58,8 +60,11 @@ func (f Fork) Apply(tx *store.Tx) (Restored, error) {
 		func() error { return f.setClusterVersion(tx) },
 		func() error { return f.setServers(tx) },
 		func() error { return f.setBackup(tx, rev) },
-		func() error { return f.skipNumbers(tx) },
-		func() error { return f.Replaced.raise(tx, f.Node) },
+		func() (err error) {
+			skip := func() error { return errors.Join(f.skipNumbers(tx), f.Replaced.raise(tx, f.Node)) }
+			result.SkippedNumbers, err = skippedBy(tx, f.Now.UTC(), skip)
+			return err
+		},
 		func() error { return f.writeFirstRevision(tx, &result) },
 	} {
 		if err := step(); err != nil {

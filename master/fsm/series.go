@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
@@ -69,4 +70,40 @@ func putNumbers(tx *store.Tx, numbers map[string]int64) error {
 		}
 	}
 	return nil
+}
+
+// A NumberRange is a part of one of the masters' series. It includes both ends.
+type NumberRange struct {
+	Entity string `json:"entity"`
+	First  string `json:"first"`
+	Last   string `json:"last"`
+}
+
+// skippedBy calls skip, and returns the numbers by which it advanced each series, as they are written on day.
+func skippedBy(tx *store.Tx, day time.Time, skip func() error) (ranges []NumberRange, _ error) {
+	var before []seriesCounter
+	for _, e := range tx.Schema().Entities {
+		for _, f := range e.Fields {
+			if f.Series == "" || f.Retired {
+				continue
+			}
+			last, err := lastNumber(tx, e, f)
+			if err != nil {
+				return nil, err
+			}
+			before = append(before, seriesCounter{e, f, max(last, f.NumberStart-1)})
+		}
+	}
+	if err := skip(); err != nil {
+		return nil, err
+	}
+	for _, s := range before {
+		last, err := lastNumber(tx, s.entity, s.field)
+		if err != nil {
+			return nil, err
+		}
+		format := s.field.Numbering("").Format
+		ranges = append(ranges, NumberRange{s.entity.Name, format(s.last+1, day).Str(), format(last, day).Str()})
+	}
+	return ranges, nil
 }

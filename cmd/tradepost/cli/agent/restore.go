@@ -190,6 +190,7 @@ func finishRestore(c *cli.Env, s config.Settings, result datadir.Restored, nextC
 	if name, ok := host.OrgOfDir(dir); ok {
 		nextCommand = "tradepost org resume " + name
 	}
+	c.Note("Keep this output for your auditor. Document numbers skip ahead, because lost documents may have used some.")
 	c.Note("Next: %s", nextCommand)
 	return c.Print(restoreOutput{cli.SchemaVersion, dir, result}, func(w io.Writer) {
 		g := cli.NewGrid("field", "value")
@@ -205,6 +206,9 @@ func finishRestore(c *cli.Env, s config.Settings, result datadir.Restored, nextC
 		}
 		g.Add("masters", "this node only"+formatRemovedNodes(result))
 		g.Add("join tokens", fmt.Sprintf("%d unused tokens invalidated", result.InvalidatedTokens))
+		for _, r := range result.SkippedNumbers {
+			g.Add("skipped "+r.Entity+" numbers", r.First+" to "+r.Last)
+		}
 		if result.ErasedAgain > 0 {
 			g.Add("erasures reapplied", fmt.Sprintf("%d (people erased after the backup)", result.ErasedAgain))
 		}
