@@ -26,6 +26,7 @@ const (
 
 	NodeEnrollment FieldID = 210 // JSON: its latest request to replace an expired certificate
 	NodeStolen     FieldID = 260 // of a removed replica: what was set up there must not run
+	NodeImportedAt FieldID = 275 // when its second copy was last imported
 )
 
 func nodeEntity() *Entity {
@@ -43,7 +44,16 @@ func nodeEntity() *Entity {
 			newField(NodeAuditHead, "audit_head", "Audit log tree head", Text),
 			newField(NodeLease, "lease", "Lease", Text),
 			newField(NodeProtocol, "protocol", "Protocol", Integer)}, slices.Concat(serviceFields(), rolloutFields(),
-			[]*Field{newField(NodeEnrollment, "enrollment", "Enrollment", Text), newField(NodeStolen, "stolen", "Stolen", Bool)})...)}
+			[]*Field{newField(NodeEnrollment, "enrollment", "Enrollment", Text), newField(NodeStolen, "stolen", "Stolen", Bool),
+				newField(NodeImportedAt, "imported_at", "Imported", Instant)})...)}
+}
+
+// LastImportRev returns a revision that follows everything that was imported from the node's second copy, or 0.
+func LastImportRev(node *Record) Rev {
+	if c := node.Cell(NodeImportedAt); c != nil {
+		return c.Stamp.Rev
+	}
+	return 0
 }
 
 // Fields of a join token.

@@ -111,6 +111,7 @@ type Node struct {
 	keyChecker         keyChecker
 	gossipKeys         gossipKeyring
 	backups            *backup.Scheduler
+	backupWatch        backupWatch
 	secondCopy         *secondcopy.Writer // nil unless the node is a replica with a backup target
 	rollouts           rolloutAgent
 	nodeReports        monitor.ReportCache

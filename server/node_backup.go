@@ -9,12 +9,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/revocation"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/backup"
@@ -54,6 +57,11 @@ func (n *Node) runBackups(ctx context.Context) error {
 	if h := (Hosted{n}); n.env.Hosted && !n.id.Bootstrap && h.Masters() == 1 {
 		_ = h.AwaitReady(ctx) // the scheduler checks again
 	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	wg.Go(func() { n.backupWatch.run(ctx, n.master, n.log()) })
 	return n.backups.Run(ctx)
 }
 
@@ -71,8 +79,9 @@ func (n *Node) backupConfig(s backup.Settings, metrics *backup.Metrics) backup.C
 	return backup.Config{
 		Settings: s, AllowedNetworks: n.configuredNetworks(), Cluster: n.id.Cluster, Node: n.id.Node, WorkDir: n.settings.Path(backupWorkDir),
 		Keys: backupKeys{n}, CheckReady: backupKeys{n}.checkReady, TakeSnapshot: n.takeBackup, Now: n.env.Now, Logger: n.log(), Metrics: metrics,
-		Timeline: func() uint64 { return n.master.Status().Timeline },
-		OpenFile: n.blobs.OpenForBackup,
+		Timeline:    func() uint64 { return n.master.Status().Timeline },
+		RequiredRev: func() crm.Rev { return n.backupWatch.requiredRev(n.master.Leading(), n.env.Now()) },
+		OpenFile:    n.blobs.OpenForBackup,
 	}
 }
 
@@ -85,7 +94,7 @@ func (k backupKeys) Version() uint64 {
 	if k.node.keys.Ring().Empty() {
 		return 0
 	}
-	return k.node.keys.Fingerprint() + k.node.keySync.erasures.Load()
+	return k.node.keys.Fingerprint() + k.node.keySync.erasures.Load() + k.node.backupWatch.revocations.Load()
 }
 
 func (k backupKeys) Encode() ([]byte, error) {
@@ -94,7 +103,15 @@ func (k backupKeys) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(recovery.SavedKeys{Keyring: ring.Encode(), Erased: erased})
+	saved := recovery.SavedKeys{Keyring: ring.Encode(), Erased: erased}
+	_, err = k.node.master.Read(context.Background(), app.Local, func(r *store.Reader) (err error) {
+		saved.Revocations, err = revocation.StatementsAfter(r.Scan(r.Schema().EntityByID(crm.EntityRevocation)), 0)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(saved)
 }
 
 // checkReady gives a new master time to get the keys. One that has lost them must still back up its records.

@@ -49,7 +49,7 @@ func TestSwap_ResumesAfterAnyStep(t *testing.T) {
 	must(t, err)
 	must(t, os.WriteFile(s.Path("incoming.db"), []byte("half a copy"), 0o600))
 	restoration := master.Restoration{From: backup, Size: info.Size, BackupTakenAt: info.CreatedAt}
-	swap, err := recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), restoration, servertest.Env())
+	swap, err := recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), restoration, nil, servertest.Env())
 	must(t, err)
 	for name, resume := range map[string]func(config.Settings) (datadir.Restored, error){
 		"promote": func(s config.Settings) (datadir.Restored, error) {
@@ -114,7 +114,7 @@ func testSwapInterruptedBeforeCommit(t *testing.T) {
 	info, err := master.VerifyBackup(t.Context(), backup)
 	must(t, err)
 	restoration := master.Restoration{From: backup, Size: info.Size, BackupTakenAt: info.CreatedAt}
-	_, err = recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), restoration, servertest.Env())
+	_, err = recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), restoration, nil, servertest.Env())
 	must(t, err)
 	m := servertest.Start(t, s)
 	servertest.Eventually(t, func() error {

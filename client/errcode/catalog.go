@@ -265,7 +265,7 @@ var Catalog = []Group{
 		{"second_copy_same_disk", 0, 0, "A replica's `backup.target` is on the same file system as its data.",
 			"Connect and mount the second disk."},
 		{"second_copy_other", 0, 0, "A replica's `backup.target` also holds a copy that the replica does not maintain.",
-			"Import that folder with `tradepost backup import`, and then delete it."},
+			"Import that folder with `tradepost backup import`, and delete it after the next backup."},
 		{"second_copy_imported", 0, 0, "An administrator imported edits of a node that had been removed.",
 			"If the node was stolen, check those edits."},
 		{"backup_identity", 0, ExitDenied, "The key cannot decrypt the backup.",

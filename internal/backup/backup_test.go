@@ -78,9 +78,10 @@ func newTestMaster(t *testing.T, settings Settings, cluster string, node crm.Nod
 		Settings: settings, AllowedNetworks: s3test.Loopback, Cluster: cluster, Node: node,
 		WorkDir: filepath.Join(t.TempDir(), "work"), CheckReady: func() error { return nil },
 		Now: now, Logger: slog.New(slog.DiscardHandler), Metrics: NewMetrics(prometheus.NewRegistry()),
-		Keys:     noKeys{},
-		Timeline: func() uint64 { return s.timeline },
-		OpenFile: func(ctx context.Context, id blob.ID) (io.ReadCloser, error) { return s.blobs.Open(ctx, id) },
+		Keys:        noKeys{},
+		RequiredRev: func() crm.Rev { return 0 },
+		Timeline:    func() uint64 { return s.timeline },
+		OpenFile:    func(ctx context.Context, id blob.ID) (io.ReadCloser, error) { return s.blobs.Open(ctx, id) },
 		TakeSnapshot: func(_ context.Context, dir string) (Snapshot, error) {
 			s.rev++
 			announce := func(context.Context) error { s.announced = s.rev; return s.announceErr }

@@ -67,15 +67,17 @@ func (s *Scheduler) LacksKeys() bool {
 }
 
 // watchKeys adds changed keys to the last backup until ctx ends, also while the next backup is being written. It then
-// signals changed, because a new recovery key makes a backup due.
+// signals changed, because a new recovery key or required revision makes a backup due.
 func (s *Scheduler) watchKeys(ctx context.Context, changed chan<- struct{}) {
+	var checkedRev crm.Rev
 	for delay := keysPollInterval; concurrency.Sleep(ctx, delay); {
-		if delay = keysPollInterval; !s.LacksKeys() || s.cfg.CheckReady() != nil {
+		required := s.cfg.RequiredRev()
+		if delay = keysPollInterval; !s.LacksKeys() && required == checkedRev || s.cfg.CheckReady() != nil {
 			continue
 		}
 		schedule, err := s.Schedule(ctx)
 		if err == nil {
-			err = s.storeKeys(ctx, schedule.Last)
+			checkedRev, err = required, s.storeKeys(ctx, schedule.Last)
 		}
 		if err != nil {
 			delay = minRetryDelay
@@ -126,7 +128,8 @@ func CheckKey(m backupset.Manifest, keyFile []byte) error {
 }
 
 // Keys calls use with each version of the keys from the time of a backup on: first with that in its archive, which
-// [Target.Fetch] has unpacked into dir. It returns the names of later versions that keyFile cannot decrypt.
+// [Target.Fetch] has unpacked into dir, and then with the others, newest first.
+// It returns the names of later versions that keyFile cannot decrypt.
 func (t *Target) Keys(ctx context.Context, m backupset.Manifest, keyFile []byte, dir string, use func([]byte) error) (unreadable []string, err error) {
 	identities, err := age.ParseIdentities(bytes.NewReader(keyFile))
 	if err != nil {

@@ -41,6 +41,7 @@ type Config struct {
 	WorkDir         string // scratch directory, created and removed for each backup; needs up to twice the database size
 	CheckReady      func() error
 	Timeline        func() uint64                                           // the master's current timeline
+	RequiredRev     func() crm.Rev                                          // a backup is due at once unless the last one has this revision; does no I/O
 	TakeSnapshot    func(ctx context.Context, dir string) (Snapshot, error) // writes the archive's files to dir; ctx ends with the backup
 	Keys            KeySource
 	OpenFile        OpenFunc
@@ -142,7 +143,8 @@ func (s *Scheduler) Schedule(ctx context.Context) (backupset.Schedule, error) {
 	if backups := inv.forCluster(s.cfg.Cluster, timeline, now); len(backups) > 0 {
 		out.Backups, out.Last, out.Oldest = len(backups), backups[0], backups[len(backups)-1].CreatedAt
 		// After a restore, or with a new recovery key, a backup is due immediately.
-		if key := s.cfg.Keys.RecoveryKey(); out.Last.Timeline == timeline && (key == "" || slices.Contains(out.Last.Recipients, key)) {
+		isCurrent := out.Last.Timeline == timeline && out.Last.Rev >= s.cfg.RequiredRev()
+		if key := s.cfg.Keys.RecoveryKey(); isCurrent && (key == "" || slices.Contains(out.Last.Recipients, key)) {
 			out.Next = nextDue(out.Last.CreatedAt, settings.Every, s.cfg.Node)
 		}
 	}

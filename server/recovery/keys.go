@@ -26,8 +26,9 @@ const CodeBackupKeysMissing crm.Code = "backup_keys_missing"
 
 // SavedKeys is the JSON format of the keys in a backup.
 type SavedKeys struct {
-	Keyring json.RawMessage `json:"keyring"`
-	Erased  []string        `json:"erased"` // the lines of datadir.ErasedFile
+	Keyring     json.RawMessage `json:"keyring"`
+	Erased      []string        `json:"erased"`      // the lines of datadir.ErasedFile
+	Revocations []string        `json:"revocations"` // all statements, oldest first
 }
 
 // ImportKeys adds keys from a backup to the master in dir, which must be stopped. It omits the keys of records that the

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,7 +70,7 @@ func restore(ctx context.Context, s config.Settings, backupPath string, u *Unpac
 		// A damaged database is a reason for a restore, so it must not prevent one.
 		env.Logger.Warn("cannot read which numbers the previous database issued; estimating them from the clock", "error", err)
 	}
-	swap, err := StageFiles(ctx, s, id, restoration, env)
+	swap, err := StageFiles(ctx, s, id, restoration, u, env)
 	if err != nil {
 		return datadir.Restored{}, err
 	}
@@ -125,7 +126,7 @@ func Promote(ctx context.Context, s config.Settings, env config.Env) (datadir.Re
 	if err != nil {
 		return datadir.Restored{}, datadir.Errorf("promote", path, "%v", err)
 	}
-	swap, err := StageFiles(ctx, s, id, master.Restoration{From: path, Size: info.Size()}, env)
+	swap, err := StageFiles(ctx, s, id, master.Restoration{From: path, Size: info.Size()}, nil, env)
 	if err != nil {
 		return datadir.Restored{}, err
 	}
@@ -218,8 +219,11 @@ func commitSwap(s config.Settings, swap *datadir.Swap, env config.Env) (datadir.
 }
 
 // StageFiles builds the new files in [datadir.StagingDir]. It discards anything left there by an earlier
-// attempt.
-func StageFiles(ctx context.Context, s config.Settings, id datadir.Identity, restoration master.Restoration, env config.Env) (*datadir.Swap, error) {
+// attempt. u is nil unless they come from a backup.
+func StageFiles(
+	ctx context.Context, s config.Settings, id datadir.Identity, restoration master.Restoration, u *UnpackedBackup, env config.Env,
+) (*datadir.Swap, error) {
+	u = cmp.Or(u, &UnpackedBackup{})
 	dir := s.Path(datadir.StagingDir)
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return nil, datadir.Errorf("restore", dir, "%v", err)
@@ -229,7 +233,7 @@ func StageFiles(ctx context.Context, s config.Settings, id datadir.Identity, res
 	restoration.Now, restoration.Rand = env.Now(), env.Rand
 	restored, err := restoration.Run(ctx)
 	if err == nil {
-		err = reapplyRevocations(ctx, s, id, restored, env)
+		err = reapplyRevocations(ctx, s, id, restored, u.revocations, env)
 	}
 	erased := 0
 	if err == nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
@@ -31,10 +32,11 @@ type UnpackedBackup struct {
 	Snapshot string // path of the database
 
 	Keys           *fieldcrypt.Ring // those in the backup, and the later ones in the target
-	UnreadableKeys []string         // objects with later keys and erasures that could not be decrypted
+	UnreadableKeys []string         // objects with later keys, erasures and revocations that could not be decrypted
 
 	cluster      string
-	erased       []string // like Keys
+	erased       []string   // like Keys
+	revocations  [][]string // those of each version of the keys, newest version first
 	openFile     backup.OpenFunc
 	missingFiles int // according to the manifest
 }
@@ -98,6 +100,7 @@ func (u *UnpackedBackup) addKeys(encoded []byte) error {
 	ring, err := fieldcrypt.Decode(saved.Keyring)
 	if err == nil {
 		u.Keys, u.erased = u.Keys.Import(ring), append(u.erased, saved.Erased...)
+		u.revocations = slices.Insert(u.revocations, max(0, len(u.revocations)-1), saved.Revocations) // the archive's stay last
 	}
 	return err
 }

@@ -31,8 +31,9 @@ type Importer struct {
 // An importRun is the import of one file.
 type importRun struct {
 	Importer
-	until  time.Time
-	report api.CopyImport
+	until     time.Time
+	report    api.CopyImport
+	submitted bool // some edits may have been committed
 }
 
 // Import imports one file of a copy, up to its first damaged frame. It is idempotent. Unless until is zero, it stops at
@@ -51,7 +52,7 @@ func (im Importer) Import(ctx context.Context, body io.Reader, hasEdits bool, un
 	if hasEdits != (o.kind == kindEdits) {
 		return api.CopyImport{}, errForged
 	}
-	run := importRun{im, until, api.CopyImport{Node: crm.NodeID(o.node.Node), Site: o.node.Site}}
+	run := importRun{Importer: im, until: until, report: api.CopyImport{Node: crm.NodeID(o.node.Node), Site: o.node.Site}}
 	if err := run.read(ctx, func(rd *store.Reader) error { return run.describeNode(rd, o.node) }); err != nil {
 		return api.CopyImport{}, err
 	}
@@ -68,6 +69,9 @@ func (im Importer) Import(ctx context.Context, body io.Reader, hasEdits bool, un
 	}
 	if err = run.tolerateDamage(err); err == nil && o.kind == kindAudit {
 		err = run.countMissing(ctx)
+	}
+	if o.kind != kindContent && !run.report.Preview && (err == nil || run.submitted) { // the audit log follows the files
+		err = cmp.Or(err, run.recordImport(context.WithoutCancel(ctx)))
 	}
 	return run.report, err
 }

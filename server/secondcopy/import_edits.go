@@ -101,6 +101,7 @@ func (run *importRun) importEdits(ctx context.Context, o *opener) error {
 		run.App.RaiseAlert(CodeImported, fmt.Sprintf(format, r.Edits, r.Node, r.Site, p.start+1, p.end))
 	}
 	o.frames = frameReader{r: bufio.NewReader(io.NewSectionReader(spool, 0, o.frames.offset))}
+	run.submitted = true
 	return run.submitEdits(ctx, o, p)
 }
 
