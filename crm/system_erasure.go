@@ -25,12 +25,14 @@ const (
 // Fields of the erasure record that stands for a person's request. It erases nothing itself. The masters update all
 // but the first two after each search.
 const (
-	ErasurePerson     FieldID = 25 // the person's own records
-	ErasureExcluded   FieldID = 29 // records that the user says are not the person's
-	ErasureFindings   FieldID = 19 // what remains and why, written by package privacy
-	ErasureDue        FieldID = 22 // date on which the last retention hold ends
-	ErasureSearching  FieldID = 27 // another search follows when all branches have acknowledged the request
-	ErasureSearchedAt FieldID = 28
+	ErasurePerson      FieldID = 25 // the person's own records
+	ErasureExcluded    FieldID = 29 // records that the user says are not the person's
+	ErasureFindings    FieldID = 19 // what remains and why, written by package privacy
+	ErasureDue         FieldID = 22 // date on which the last retention hold ends
+	ErasureSearching   FieldID = 27 // another search follows when all branches have acknowledged the request
+	ErasureSearchedAt  FieldID = 28
+	ErasureKeptUntil   FieldID = 276 // until then the identifiers are kept for the second copy of a removed node
+	ErasureSearchedRev FieldID = 277 // the last search covers what had arrived by this revision
 )
 
 // EntityErasureSearch holds a person's identifiers for as long as their erasure has to search for them. Only masters
@@ -59,6 +61,8 @@ func erasureEntities() []*Entity {
 			newField(ErasureSearching, "searching", "Final search pending", Bool).with(indexed),
 			newField(ErasureSearchedAt, "searched_at", "Last searched", Instant),
 			newField(ErasureExcluded, "excluded", "Excluded records", Choices),
+			newField(ErasureKeptUntil, "until", "Expires", Instant),
+			newField(ErasureSearchedRev, "version", "Version", Integer),
 		}}
 	search := privateEntity(EntityErasureSearch, "erasure_search", "Erasure search", nil,
 		newField(ErasureSearchIdentifiers, "identifiers", "Identifiers", Encrypted).with(maxBytes(MaxText)))
@@ -108,7 +112,12 @@ func ErasurePending(erasure, node *Record) bool {
 // ErasureUnacknowledged is like [ErasurePending], but can also be true of a removed node.
 func ErasureUnacknowledged(erasure, node *Record) bool {
 	erasureCreated, nodeCreated := erasure.Cell(FieldCreatedAt), node.Cell(FieldCreatedAt)
-	return erasureCreated != nil && nodeCreated != nil && nodeCreated.Stamp.Rev < erasureCreated.Stamp.Rev &&
+	if erasureCreated == nil || nodeCreated == nil {
+		return false
+	}
+	// A node that a restore lost is recorded again as removed, and may have joined at any time.
+	wasLost := node.Value(NodeStatus).Str() == "removed" && node.Cell(NodeStatus).Stamp.Rev == nodeCreated.Stamp.Rev
+	return (wasLost || nodeCreated.Stamp.Rev < erasureCreated.Stamp.Rev) &&
 		!slices.Contains(erasure.Value(ErasureAcknowledged).Set(), fmt.Sprint(node.Value(NodeNumber).Int()))
 }
 

@@ -1,6 +1,7 @@
 package privacy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -26,11 +27,13 @@ type eraser struct {
 	person *privacy.Person
 	opts   privacy.SearchOptions
 
+	readRev crm.Rev // of the first read, which finds the person; what arrives later needs another run
+
 	// As of the last read:
 	schema  *crm.Schema
 	version crm.Version // of the erasure record
 	stored  *crm.Record // the stored identifiers; nil: none yet
-	waiting bool        // a branch may have unsent edits from before the request
+	backlog privacy.Backlog
 }
 
 func newEraser(a *app.App, id crm.RecordID) *eraser {
@@ -43,7 +46,8 @@ func (x *eraser) read(ctx context.Context, fn func(*store.Reader) error) error {
 	if x.app.Env().Master {
 		consistency = crm.Consistency{Level: crm.Leader}
 	}
-	_, err := x.app.TrustedNode(app.System).Read(ctx, consistency, fn)
+	at, err := x.app.TrustedNode(app.System).Read(ctx, consistency, fn)
+	x.readRev = cmp.Or(x.readRev, at.Rev)
 	return err
 }
 
@@ -70,7 +74,7 @@ func (x *eraser) load(rd *store.Reader) (*crm.Record, error) {
 	if x.opts.Cleaned, err = x.Cleaned(recordsOf(rd)); err != nil {
 		return nil, err
 	}
-	x.waiting, err = privacy.AwaitsBranches(recordsOf(rd), erasure)
+	x.backlog, err = privacy.BacklogOf(recordsOf(rd), erasure, x.Now())
 	return erasure, err
 }
 
@@ -106,7 +110,7 @@ const maxSearches = 8
 func (x *eraser) run(ctx context.Context, plan *privacy.Plan) (err error) {
 	for range maxSearches {
 		edits := x.Edits(plan)
-		if x.stored == nil && x.app.Env().Keys.CheckCanEncrypt() == nil { // a master that is being restored has no keys
+		if x.stored == nil && len(x.person.Records) > 0 && x.app.Env().Keys.CheckCanEncrypt() == nil {
 			op := x.storeOp(crm.OpCreate, x.person.Matcher.Identifiers(), slices.Sorted(maps.Keys(x.opts.Selected)))
 			edits = slices.Insert(edits, 0, privacy.Edit(op))
 		}
@@ -135,9 +139,13 @@ func (x *eraser) run(ctx context.Context, plan *privacy.Plan) (err error) {
 // that are needed at the end of a retention hold.
 func (x *eraser) report(plan *privacy.Plan) crm.Request {
 	hasStored := x.stored != nil && !x.stored.Deleted
-	req := x.Report(plan, !hasStored || !x.waiting, x.version)
+	b := x.backlog
+	if b.ArrivalRev = x.readRev; !hasStored { // a later search is useful only if the person's records have yet to return
+		b.Waiting, b.KeepUntil = b.Waiting && len(x.person.Records) == 0, time.Time{}
+	}
+	req := x.Report(plan, b, x.version)
 	switch {
-	case !hasStored || x.waiting:
+	case !hasStored || b.Waiting || !b.KeepUntil.IsZero():
 	case plan.RetainedUntil.IsZero():
 		req.Ops = append(req.Ops, x.Purge(x.schema, crm.ErasureRecords))
 	default:
@@ -190,7 +198,7 @@ func (x *eraser) resume(ctx context.Context) error {
 		if erasure == nil || err != nil {
 			return err
 		}
-		if !erasure.Value(crm.ErasureSearching).Bool() { // years later, the name may be someone else's
+		if !erasure.Value(crm.ErasureSearching).Bool() && !x.backlog.HasUnsearched(erasure) { // years later, the name may be someone else's
 			x.opts.Until = erasure.Cell(crm.ErasureSearching).Stamp.HLC.Time()
 		}
 		stored, err := x.storedSearch()
@@ -201,7 +209,11 @@ func (x *eraser) resume(ctx context.Context) error {
 		return err
 	})
 	if crm.CodeOf(err) == fieldcrypt.CodeKeyDestroyed { // a restore has reopened the erasure, and its last findings stand
-		end := queue.Values{crm.ErasureSearching: crm.BoolValue(false)}.Op(crm.OpPatch, crm.EntityErasure, x.ID)
+		end := queue.Values{
+			crm.ErasureSearching:   crm.BoolValue(false),
+			crm.ErasureKeptUntil:   {},
+			crm.ErasureSearchedRev: crm.IntegerValue(int64(x.backlog.ArrivalRev)),
+		}.Op(crm.OpPatch, crm.EntityErasure, x.ID)
 		end.BaseVersion = x.version
 		return x.commit(ctx, privacy.Edit(end, x.Purge(x.schema, crm.ErasureRecords)))
 	}
@@ -227,14 +239,20 @@ func ErasureTask() queue.Task {
 
 func newErasureScanner() queue.Scanner {
 	var lastHour time.Time
+	var lastImport crm.Rev
+	var wasDue bool // a search can make another one due
 	return func(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
 		now := c.App.Now()
 		hour := now.Truncate(time.Hour) // holds are checked, and failed jobs repeated, once an hour
 		err = queue.Read(ctx, c, func(rd *store.Reader) error {
 			e := rd.Schema().EntityByID(crm.EntityErasure)
 			erasures := rd.Having(e, e.FieldByID(crm.ErasureSearching), crm.BoolValue(true))
-			if !hour.Equal(lastHour) {
-				erasures, lastHour = rd.Scan(e), hour
+			imported, err := lastImportRev(rd)
+			if err != nil {
+				return err
+			}
+			if !hour.Equal(lastHour) || imported != lastImport || wasDue {
+				erasures, lastHour, lastImport = rd.Scan(e), hour, imported
 			}
 			for erasure, err := range erasures {
 				if err != nil {
@@ -243,14 +261,25 @@ func newErasureScanner() queue.Scanner {
 				if due, err := privacy.NeedsSearch(recordsOf(rd), erasure, now); err != nil {
 					return err
 				} else if due {
-					key := fmt.Sprint(erasure.ID, erasure.Value(crm.ErasureSearchedAt), hour.Unix())
+					key := fmt.Sprint(erasure.ID, erasure.Value(crm.ErasureSearchedAt), erasure.Value(crm.ErasureSearchedRev), hour.Unix())
 					work = append(work, queue.Work{Key: key, Source: erasure.ID})
 				}
 			}
 			return nil
 		})
+		wasDue = len(work) > 0
 		return work, err
 	}
+}
+
+func lastImportRev(rd *store.Reader) (last crm.Rev, _ error) {
+	for node, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
+		if err != nil {
+			return 0, err
+		}
+		last = max(last, crm.LastImportRev(node))
+	}
+	return last, nil
 }
 
 func (x *eraser) isMentionedIn(text string) bool {

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -31,15 +32,15 @@ const restoredReason = "previously erased, then restored from a backup"
 func EraseAgain(ctx context.Context, a *app.App, lists []string) (persons int, err error) {
 	for _, list := range lists {
 		x := newEraser(a, a.NewID())
-		var files []string
+		var files, absent []string
 		err := x.read(ctx, func(rd *store.Reader) (err error) {
-			files, err = x.findRestored(rd, list)
+			files, absent, err = x.findRestored(rd, list)
 			return err
 		})
 		if err == nil && len(files) > 0 {
 			err = x.commit(ctx, x.EraseRecords(files, restoredReason))
 		} else if err == nil && x.person != nil {
-			err = x.reopen(ctx)
+			err = x.reopen(ctx, absent)
 			persons++
 		}
 		if err != nil {
@@ -49,8 +50,9 @@ func EraseAgain(ctx context.Context, a *app.App, lists []string) (persons int, e
 	return persons, nil
 }
 
-// findRestored sets the person of a list, or returns its files, unless they are erased already.
-func (x *eraser) findRestored(rd *store.Reader, list string) (files []string, err error) {
+// findRestored sets the person of a list, or returns its files, unless they are erased already. absent has the person's
+// records that were created after the backup, which a branch or its second copy may bring back.
+func (x *eraser) findRestored(rd *store.Reader, list string) (files, absent []string, err error) {
 	var records []*crm.Record
 	for subject := range strings.SplitSeq(list, ",") {
 		if excluded, ok := strings.CutPrefix(subject, "-"); ok {
@@ -59,11 +61,17 @@ func (x *eraser) findRestored(rd *store.Reader, list string) (files []string, er
 		}
 		e, id, err := rd.Schema().ParseSubject(subject)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		switch r, err := rd.Record(e.ID, id); {
 		case err != nil:
-			return nil, err
+			return nil, nil, err
+		case r == nil && e.ID != catalog.File:
+			if listed, err := isListed(rd, subject); err != nil {
+				return nil, nil, err
+			} else if !listed {
+				absent = append(absent, subject)
+			}
 		case r == nil || r.Erased():
 		case e.ID == catalog.File:
 			files = append(files, subject)
@@ -73,16 +81,27 @@ func (x *eraser) findRestored(rd *store.Reader, list string) (files []string, er
 	}
 	if len(records) > 0 {
 		x.person, err = privacy.Identify(recordsOf(rd), records...)
+	} else if len(absent) > 0 {
+		x.person = &privacy.Person{Matcher: mention.NewMatcher(nil)}
 	}
-	return files, err
+	return files, absent, err
 }
 
-func (x *eraser) reopen(ctx context.Context) error {
+// isListed reports whether an erasure has the subject among its person's records.
+func isListed(rd *store.Reader, subject string) (bool, error) {
+	e := rd.Schema().EntityByID(crm.EntityErasure)
+	for _, err := range rd.Having(e, e.FieldByID(crm.ErasurePerson), crm.ChoicesValue(subject)) {
+		return err == nil, err
+	}
+	return false, nil
+}
+
+func (x *eraser) reopen(ctx context.Context, absent []string) error {
 	plan, err := x.plan(ctx)
 	if err != nil {
 		return err
 	}
-	if err := x.commit(ctx, x.Open(x.schema, x.person, restoredReason, x.opts.Excluded)); err != nil {
+	if err := x.commit(ctx, x.Open(x.schema, x.person, restoredReason, x.opts.Excluded, absent...)); err != nil {
 		return err
 	}
 	return x.run(ctx, plan)

@@ -35,5 +35,5 @@ type CopyImport struct {
 
 	Damaged        int  `json:"damaged" doc:"Parts of the copy that are missing or could not be read to their end"`
 	MissingFiles   int  `json:"missing_files" doc:"The node's attachments that still lack content; counted with the audit log"`
-	MissedErasures bool `json:"missed_erasures,omitempty" doc:"The removed node missed an erasure, so its edits may mention an erased person"`
+	MissedErasures bool `json:"missed_erasures,omitempty" doc:"The removed node missed the erasure of a person for whom the masters can no longer search"`
 }

@@ -123,7 +123,8 @@ func (sc *systemOpCheck) checkCredentialOp(e *crm.Entity, op *crm.Op) error {
 func (sc *systemOpCheck) checkErasureOp(e *crm.Entity, op *crm.Op) error {
 	isAck := func(c crm.Input) bool { return c.Field == crm.ErasureAcknowledged }
 	isFixed := func(c crm.Input) bool {
-		return !slices.Contains([]crm.FieldID{crm.ErasureFindings, crm.ErasureDue, crm.ErasureSearching, crm.ErasureSearchedAt}, c.Field)
+		return !slices.Contains([]crm.FieldID{crm.ErasureFindings, crm.ErasureDue, crm.ErasureSearching, crm.ErasureSearchedAt,
+			crm.ErasureKeptUntil, crm.ErasureSearchedRev}, c.Field)
 	}
 	expectedAck := crm.ErasureAckRequest(sc.m.Node, []crm.RecordID{op.Record})
 	isOwnAck := func(c crm.Input) bool { return isAck(c) && c.Value.Equal(expectedAck.Ops[0].Cells[0].Value) }

@@ -17,9 +17,10 @@ type Erasure struct {
 	Timeline uint32 // in which the plans were made; see crm.Version
 }
 
-// Open returns the edit that records the request. From then on the masters finish it, even after a crash.
-func (x Erasure) Open(s *crm.Schema, p *Person, reason string, excluded []string) crm.Request {
-	var subjects []string
+// Open returns the edit that records the request. From then on the masters finish it, even after a crash. absent lists
+// further records of the person, as "entity:id", which a branch may still send.
+func (x Erasure) Open(s *crm.Schema, p *Person, reason string, excluded []string, absent ...string) crm.Request {
+	subjects := slices.Clone(absent)
 	for _, r := range p.Records {
 		subjects = append(subjects, crm.SubjectRef(s.EntityByID(r.Entity), r.ID))
 	}
@@ -96,18 +97,23 @@ func (x Erasure) redaction(i *Item) crm.Op {
 	return op
 }
 
-// Report returns the edit that stores what a search found, given a plan without edits. final says that all branches had
-// sent their earlier edits before the search. version is that of the erasure record.
-func (x Erasure) Report(p *Plan, final bool, version crm.Version) crm.Request {
-	var due crm.Value
+// Report returns the edit that stores what a search found, given a plan without edits. b is the state before
+// the search, and version is that of the erasure record.
+func (x Erasure) Report(p *Plan, b Backlog, version crm.Version) crm.Request {
+	var due, keptUntil crm.Value
+	if !b.KeepUntil.IsZero() {
+		keptUntil = crm.InstantValue(b.KeepUntil)
+	}
 	if !p.RetainedUntil.IsZero() {
 		due = crm.DateValue(p.RetainedUntil)
 	}
 	op := erasureOp(crm.OpPatch, x.ID, map[crm.FieldID]crm.Value{
-		crm.ErasureFindings:   p.findings(),
-		crm.ErasureDue:        due,
-		crm.ErasureSearching:  crm.BoolValue(!final),
-		crm.ErasureSearchedAt: crm.InstantValue(x.Now()),
+		crm.ErasureFindings:    p.findings(),
+		crm.ErasureDue:         due,
+		crm.ErasureSearching:   crm.BoolValue(b.Waiting),
+		crm.ErasureKeptUntil:   keptUntil,
+		crm.ErasureSearchedRev: crm.IntegerValue(int64(b.ArrivalRev)),
+		crm.ErasureSearchedAt:  crm.InstantValue(x.Now()),
 	})
 	op.BaseVersion = version
 	return Edit(op)
@@ -177,37 +183,91 @@ func listedIn(v Records, erasures []*crm.Record, fields ...crm.FieldID) (refs []
 	return refs
 }
 
-// AwaitsBranches reports whether a branch may have unsent edits from the time when it still had the person.
-func AwaitsBranches(v Records, erasure *crm.Record) (bool, error) {
+// importPeriod is how long after a node's removal the masters can search its second copy for the persons that it had.
+const importPeriod = 90 * 24 * time.Hour
+
+// A Backlog describes the edits that branches made while they still had an erased person.
+type Backlog struct {
+	Waiting    bool      // a branch may have unsent ones
+	KeepUntil  time.Time // until then, those of a removed branch may be imported; zero if that is past
+	ArrivalRev crm.Rev   // the last import of such a branch's second copy, or creation of one of the person's records
+}
+
+// KeepsIdentifiers reports whether the masters can still search for the person of an erasure.
+func KeepsIdentifiers(erasure *crm.Record) bool {
+	return erasure.Value(crm.ErasureSearching).Bool() || !erasure.Value(crm.ErasureKeptUntil).IsNull()
+}
+
+// BacklogOf returns the backlog of the erasure record that stands for a request.
+func BacklogOf(v Records, erasure *crm.Record, now time.Time) (b Backlog, _ error) {
+	for _, ref := range listedIn(v, []*crm.Record{erasure}, crm.ErasurePerson) {
+		r, err := v.Record(ref.Entity, ref.ID)
+		if err != nil {
+			return b, err
+		}
+		if r != nil && !r.Erased() && r.Cell(crm.FieldCreatedAt) != nil {
+			b.ArrivalRev = max(b.ArrivalRev, r.Cell(crm.FieldCreatedAt).Stamp.Rev)
+		}
+	}
+	branches, err := unconfirmedBranches(v, erasure)
+	for _, node := range branches {
+		if KeepsIdentifiers(erasure) {
+			b.ArrivalRev = max(b.ArrivalRev, crm.LastImportRev(node))
+		}
+		if node.Value(crm.NodeStatus).Str() != "removed" {
+			b.Waiting = true
+		} else if end := node.Cell(crm.NodeStatus).Stamp.HLC.Time().Add(importPeriod); end.After(now) && end.After(b.KeepUntil) {
+			b.KeepUntil = end
+		}
+	}
+	return b, err
+}
+
+// HasUnsearched reports whether edits have arrived since the erasure's last search.
+func (b Backlog) HasUnsearched(erasure *crm.Record) bool {
+	return int64(b.ArrivalRev) > erasure.Value(crm.ErasureSearchedRev).Int()
+}
+
+// unconfirmedBranches returns the replicas, including removed ones, that have not acknowledged the erasure of the person.
+func unconfirmedBranches(v Records, erasure *crm.Record) (nodes []*crm.Record, _ error) {
 	parts, err := partsOf(v, erasure.ID)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	isPerson := func(subject string) bool { return slices.Contains(erasure.Value(crm.ErasurePerson).Set(), subject) }
 	awaited := append(slices.DeleteFunc(parts, func(part *crm.Record) bool {
 		return !slices.ContainsFunc(slices.Concat(part.Value(crm.ErasureRecords).Set(), part.Value(crm.ErasureNameRetained).Set()), isPerson)
 	}), erasure)
 	for node, err := range v.Scan(v.Schema().EntityByID(crm.EntityNode)) {
-		isPending := func(part *crm.Record) bool { return crm.ErasurePending(part, node) }
-		if err != nil || node.Value(crm.NodeRole).Str() != "master" && slices.ContainsFunc(awaited, isPending) {
-			return err == nil, err
+		if err != nil {
+			return nil, err
+		}
+		isUnconfirmed := func(part *crm.Record) bool { return crm.ErasureUnacknowledged(part, node) }
+		if node.Value(crm.NodeRole).Str() != "master" && slices.ContainsFunc(awaited, isUnconfirmed) {
+			nodes = append(nodes, node)
 		}
 	}
-	return false, nil
+	return nodes, nil
 }
 
 // interruptedAfter is how long after a request the masters assume that its node has stopped working on it.
 const interruptedAfter = 10 * time.Minute
 
 // NeedsSearch reports whether the masters should search for the person of an erasure now: the request was interrupted,
-// all branches have sent their earlier edits, or the last retention hold has ended.
+// some of its backlog or all of it has arrived, the last retention hold has ended, or the identifiers have expired.
 func NeedsSearch(v Records, erasure *crm.Record, now time.Time) (bool, error) {
-	switch due := erasure.Value(crm.ErasureDue); {
-	case !erasure.Value(crm.ErasureSearching).Bool():
-		return !due.IsNull() && now.After(due.Time().AddDate(0, 0, 1)), nil
-	case erasure.Value(crm.ErasureSearchedAt).IsNull():
-		return now.Sub(erasure.Value(crm.ErasureRequestedAt).Time()) > interruptedAfter, nil
+	searching := erasure.Value(crm.ErasureSearching).Bool()
+	if erasure.Value(crm.ErasureSearchedAt).IsNull() {
+		return searching && now.Sub(erasure.Value(crm.ErasureRequestedAt).Time()) > interruptedAfter, nil
 	}
-	waiting, err := AwaitsBranches(v, erasure)
-	return !waiting, err
+	switch b, err := BacklogOf(v, erasure, now); {
+	case err != nil || b.HasUnsearched(erasure):
+		return err == nil, err
+	case searching:
+		return !b.Waiting, nil
+	case KeepsIdentifiers(erasure) && b.KeepUntil.IsZero():
+		return true, nil
+	}
+	due := erasure.Value(crm.ErasureDue)
+	return !due.IsNull() && now.After(due.Time().AddDate(0, 0, 1)), nil
 }

@@ -125,6 +125,8 @@ func (p *Person) addOfflineDuplicates(v Records, erasure *crm.Record, known []me
 		if i >= 0 && node.Value(crm.NodeRole).Str() != "master" {
 			ack := erasure.Cell(crm.ErasureAcknowledged).Elems[i]
 			acknowledged[ack.Node] = ack.Rev
+		} else if node.Value(crm.NodeRole).Str() != "master" && crm.ErasureUnacknowledged(erasure, node) {
+			acknowledged[crm.NodeID(node.Value(crm.NodeNumber).Int())] = crm.LastImportRev(node)
 		}
 	}
 	isKnown := func(id mention.Identifier) bool {

@@ -93,11 +93,19 @@ func ReceiptOf(v Records, erasure *crm.Record, now time.Time) (disclosure.Receip
 	if err := addFindings(&r, erasure); err != nil {
 		return r, err
 	}
+	backlog, err := BacklogOf(v, erasure, now)
+	if err != nil {
+		return r, err
+	}
+	if until := erasure.Value(crm.ErasureKeptUntil); !until.IsNull() {
+		r.IdentifiersKeptUntil = until.Time()
+	}
+	searching := erasure.Value(crm.ErasureSearching).Bool() || backlog.HasUnsearched(erasure)
 	for node, err := range v.Scan(v.Schema().EntityByID(crm.EntityNode)) {
 		if err != nil {
 			return r, err
 		}
-		if status := statusOf(node, parts); status.State != "" {
+		if status := statusOf(node, parts, searching); status.State != "" {
 			if r.Nodes = append(r.Nodes, status); status.State == "pending" {
 				r.Pending++
 			}
@@ -128,21 +136,21 @@ func addFindings(r *disclosure.Receipt, erasure *crm.Record) error {
 }
 
 // statusOf returns how far a node has applied the parts of an erasure. Its State is "" if the node joined after them.
-func statusOf(node *crm.Record, parts []*crm.Record) disclosure.NodeStatus {
+func statusOf(node *crm.Record, parts []*crm.Record, searching bool) disclosure.NodeStatus {
 	s := disclosure.NodeStatus{Node: node.Value(crm.NodeNumber).Int(), Site: node.Value(crm.NodeSite).Str(), Role: node.Value(crm.NodeRole).Str()}
 	removed := node.Value(crm.NodeStatus).Str() == "removed"
 	var last time.Time
 	for _, part := range parts {
 		i := slices.Index(part.Value(crm.ErasureAcknowledged).Set(), strconv.FormatInt(s.Node, 10))
 		switch {
-		case crm.ErasurePending(part, node), part.Value(crm.ErasureSearching).Bool() && s.Role == "master" && !removed:
+		case crm.ErasurePending(part, node), searching && s.Role == "master" && !removed:
 			s.State = "pending"
 			return s
 		case i >= 0:
 			if at := part.Cell(crm.ErasureAcknowledged).Elems[i].HLC.Time(); at.After(last) {
 				last = at
 			}
-		case removed && node.Cell(crm.FieldCreatedAt).Stamp.Rev < part.Cell(crm.FieldCreatedAt).Stamp.Rev:
+		case removed && crm.ErasureUnacknowledged(part, node):
 			s.State = "removed"
 			return s
 		}

@@ -170,7 +170,7 @@ func Acquire(s config.Settings, env config.Env) (id Identity, release func(), er
 type Restored struct {
 	fsm.Restored
 	CreatedAt    time.Time      `json:"created_at,omitzero"`     // when the backup was created; zero for a promotion
-	ErasedAgain  int            `json:"erased_again"`            // number of previously erased persons that were still in the backup and were erased again
+	ErasedAgain  int            `json:"erased_again"`            // number of persons who were erased after the backup, and now again
 	Files        int            `json:"files"`                   // number of files whose content was restored
 	MissingFiles []crm.RecordID `json:"missing_files,omitempty"` // the records whose content is missing or corrupt in the backup
 	AuditError   string         `json:"audit_error,omitempty"`   // why some audit entries were not restored

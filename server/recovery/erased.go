@@ -10,6 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/crm/rule"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -18,16 +20,28 @@ import (
 // readyTimeout bounds the startup of an isolated master.
 const readyTimeout = time.Minute
 
-// reapplyErasures repeats past erasures in the restored files in dir, because the backup may predate them.
-// It takes the list of erased persons from the node in s.Dir, and returns how many of them were present.
-// It uses an isolated master, so that erased data is never served.
-func reapplyErasures(ctx context.Context, s config.Settings, id datadir.Identity, dir string, env config.Env) (erased int, err error) {
+// reapplyErasures repeats past erasures in the staged files, because the backup may predate them.
+// It takes the list of erased persons from the node in s.Dir, and returns how many of them it erased again.
+// It uses an isolated master, so that erased data is never served. saved has the keys from the backup, or is nil.
+func reapplyErasures(ctx context.Context, s config.Settings, id datadir.Identity, saved *fieldcrypt.Ring, env config.Env) (erased int, err error) {
 	persons, err := datadir.ReadErased(s)
 	if err != nil || len(persons) == 0 {
 		return 0, err
 	}
-	err = runIsolated(ctx, s, id, dir, env, func(m *master.Master) (err error) {
-		a := app.New(app.Config{Node: m, Site: id.Site, Now: env.Now, Rand: env.Rand, Master: true})
+	// The keys encrypt the identifiers for the final search, which follows the branches' acknowledgments.
+	keys, err := keyring.Open(keyring.Config{Now: env.Now})
+	if err != nil {
+		return 0, err
+	}
+	err = keys.Update(func(*fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+		ring, err := datadir.ReadKeyring(s.Dir)
+		return ring.Import(saved), err
+	})
+	if err != nil {
+		return 0, err
+	}
+	err = runIsolated(ctx, s, id, s.Path(datadir.StagingDir), env, func(m *master.Master) (err error) {
+		a := app.New(app.Config{Node: m, Site: id.Site, Now: env.Now, Rand: env.Rand, Master: true, Keys: keys})
 		erased, err = privacy.EraseAgain(ctx, a, persons)
 		return err
 	})

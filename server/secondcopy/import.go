@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/blob"
@@ -107,7 +108,8 @@ func (run *importRun) describeNode(rd *store.Reader, id auth.Identity) error {
 		if err != nil {
 			return err
 		}
-		run.report.MissedErasures = run.report.MissedErasures || crm.ErasureUnacknowledged(erasure, node)
+		isFinal := len(erasure.Value(crm.ErasurePerson).Set()) > 0 && !privacy.KeepsIdentifiers(erasure)
+		run.report.MissedErasures = run.report.MissedErasures || isFinal && crm.ErasureUnacknowledged(erasure, node)
 	}
 	return nil
 }

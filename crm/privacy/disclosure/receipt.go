@@ -23,6 +23,8 @@ type Receipt struct {
 	RetainedUntil string       `json:"due,omitempty"`              // date on which the last hold expires
 	Complete      bool         `json:"complete"`                   // all nodes have confirmed, and the final search found nothing
 	IssuedAt      time.Time    `json:"issued_at"`
+
+	IdentifiersKeptUntil time.Time `json:"identifiers_kept_until,omitzero"` // to search the second copy of a removed node
 }
 
 // A Held describes one record that still refers to the person, or may.
@@ -77,6 +79,9 @@ func (r Receipt) Text() string {
 	}
 	if r.Unsearched > 0 {
 		line("files of other records that could not be searched, such as images and PDFs: %d", r.Unsearched)
+	}
+	if until := r.IdentifiersKeptUntil; !until.IsZero() {
+		line("kept encrypted until %s: the person's identifiers, to search work imported from a removed node", formatTime(until))
 	}
 	line("not covered: earlier backups and exports, reasons in audit logs, unfinished imports, names of imported files")
 	line("earlier backups keep the data and its encryption keys until they expire; a restore erases it again")
