@@ -10,7 +10,7 @@ const EntityJoinToken EntityID = 8
 
 // Fields of a node.
 const (
-	NodeNumber   FieldID = 16 // NodeID, assigned by the masters
+	NodeNumber   FieldID = 16 // NodeID, assigned by the masters; given only for a node that a restore lost
 	NodeSite     FieldID = 17 // site name
 	NodeRole     FieldID = 18 // master or replica
 	NodeSyncAddr FieldID = 19 // address of the sync port, if it can be dialed
@@ -32,7 +32,7 @@ const (
 func nodeEntity() *Entity {
 	return &Entity{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes",
 		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"number"}, Fields: append([]*Field{
-			newField(NodeNumber, "number", "Number", Integer).with(autoNumbered),
+			newField(NodeNumber, "number", "Number", Integer).with(autoNumbered).with(func(f *Field) { f.Historical = true }),
 			newField(NodeSite, "site", "Site", Text).with(required).with(indexed),
 			newField(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
 			newField(NodeSyncAddr, "sync_address", "Sync address", Text),

@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/replica"
 )
 
 // problemChecks find the problems that a node shows in its status, in the web app and on the sign-in page.
@@ -38,4 +39,16 @@ func (p *problemChecks) metric() prometheus.Collector {
 			report(1, string(problem.Code))
 		}
 	}, "code")
+}
+
+const codeNodeUnknown crm.Code = "node_unknown"
+
+// unknownNodeProblem reports that the masters refuse a replica's identity, as they do if it joined after a restored backup.
+func unknownNodeProblem(s replica.Status) *api.NodeProblem {
+	if s.Connected || s.Code != crm.CodeForbidden {
+		return nil
+	}
+	return &api.NodeProblem{Code: codeNodeUnknown, Blocking: true,
+		Message: "This node cannot sync, because the masters do not recognize it",
+		Remedy:  "Have head office import its second copy; " + crm.ReplaceNodeAdvice + "."}
 }

@@ -21,6 +21,7 @@ type CopyImport struct {
 	Node      crm.NodeID `json:"node"`
 	Site      string     `json:"site"`
 	RemovedAt time.Time  `json:"removed_at,omitzero" doc:"When the node was removed from the cluster"`
+	Unknown   bool       `json:"unknown,omitempty" doc:"The node joined after a restored backup. The import will record it as removed"`
 	Preview   bool       `json:"preview,omitempty" doc:"Nothing was imported, because the node was removed and until is not set"`
 
 	Edits      int       `json:"edits" doc:"New edits"`

@@ -38,10 +38,10 @@ type importRun struct {
 }
 
 // Import imports one file of a copy, up to its first damaged frame. It is idempotent. Unless until is zero, it stops at
-// the first edit with a later time. For a removed node, a zero until only previews the edits. hasEdits says whether
+// the first edit with a later time. For a removed or unknown node, a zero until only previews the edits. hasEdits says whether
 // the file is named as the log of edits; edits in any other would apply without having been in the preview.
 //
-// The error has code invalid if the file has no intact header, forbidden if it is not authentic, not_found if the node
+// The error has code invalid if the file has no intact header, forbidden if it is not authentic, not_found if the site
 // is unknown, or guard_failed if its edits do not continue those that the masters have.
 func (im Importer) Import(ctx context.Context, body io.Reader, hasEdits bool, until time.Time) (api.CopyImport, error) {
 	body = io.LimitReader(body, maxFile)
@@ -54,7 +54,7 @@ func (im Importer) Import(ctx context.Context, body io.Reader, hasEdits bool, un
 		return api.CopyImport{}, errForged
 	}
 	run := importRun{Importer: im, until: until, report: api.CopyImport{Node: crm.NodeID(o.node.Node), Site: o.node.Site}}
-	if err := run.read(ctx, func(rd *store.Reader) error { return run.describeNode(rd, o.node) }); err != nil {
+	if err := run.identifyNode(ctx); err != nil {
 		return api.CopyImport{}, err
 	}
 	switch {
@@ -93,12 +93,16 @@ func (run *importRun) read(ctx context.Context, fn func(*store.Reader) error) er
 	return err
 }
 
-func (run *importRun) describeNode(rd *store.Reader, id auth.Identity) error {
-	nodes := rd.Schema().EntityByID(crm.EntityNode)
-	node, err := rd.RecordByKey(nodes, nodes.FieldByID(crm.NodeNumber), crm.IntegerValue(int64(id.Node)))
-	if node == nil || node.Value(crm.NodeSite).Str() != id.Site {
+func (run *importRun) describeNode(rd *store.Reader) error {
+	node, err := run.node(rd)
+	switch {
+	case err != nil:
+		return err
+	case node == nil:
+		return run.describeUnknownNode(rd)
+	case node.Value(crm.NodeSite).Str() != run.report.Site || node.Value(crm.NodeRole).Str() != string(auth.RoleReplica):
 		const message = "the copy is from a node that joined after the backup that head office restored; restore a later backup"
-		return cmp.Or[error](err, &crm.Error{Code: crm.CodeNotFound, Message: message})
+		return &crm.Error{Code: crm.CodeNotFound, Message: message}
 	}
 	if node.Value(crm.NodeStatus).Str() != "removed" {
 		return nil

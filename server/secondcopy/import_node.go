@@ -1,7 +1,10 @@
 package secondcopy
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"fmt"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -14,28 +17,61 @@ func (run *importRun) node(rd *store.Reader) (*crm.Record, error) {
 	return rd.RecordByKey(nodes, nodes.FieldByID(crm.NodeNumber), crm.IntegerValue(int64(run.report.Node)))
 }
 
-// recordImport sets [crm.NodeImportedAt], which makes a backup and the searches for erased persons due.
-func (run *importRun) recordImport(ctx context.Context) error {
-	return run.editNode(ctx, func(rd *store.Reader, node *crm.Record) crm.Op {
-		cells := []crm.Input{{Field: crm.NodeImportedAt, Value: crm.InstantValue(run.App.Now())}}
-		if last := node.Value(crm.NodeImportedAt); last.Equal(cells[0].Value) { // an equal value would keep its revision
-			cells[0].Value = crm.InstantMillis(last.Time().UnixMilli() + 1)
-		}
-		return crm.Op{Kind: crm.OpPatch, Entity: node.Entity, Record: node.ID, BaseVersion: rd.Version(node), Cells: cells}
+// identifyNode describes the node in the report. Unless that is a preview, it first records an unknown node as removed.
+// Such a node joined after a restored backup. The masters cannot tell whether it was later stolen, so it gets no access.
+func (run *importRun) identifyNode(ctx context.Context) error {
+	r := &run.report
+	if err := run.read(ctx, run.describeNode); err != nil || !r.Unknown || r.Preview {
+		return err
+	}
+	err := run.commit(ctx, crm.Op{
+		Kind: crm.OpCreate, Entity: crm.EntityNode, Record: crm.HashID(sha256.Sum256(fmt.Appendf(nil, "lost node %d", r.Node))),
+		Cells: []crm.Input{
+			{Field: crm.NodeNumber, Value: crm.IntegerValue(int64(r.Node))},
+			{Field: crm.NodeSite, Value: crm.TextValue(r.Site)},
+			{Field: crm.NodeRole, Value: crm.ChoiceValue("replica")},
+			{Field: crm.NodeStatus, Value: crm.ChoiceValue("removed")},
+		},
 	})
+	if err != nil {
+		return err
+	}
+	r.Unknown = false
+	return run.read(ctx, run.describeNode)
 }
 
-func (run *importRun) editNode(ctx context.Context, build func(*store.Reader, *crm.Record) crm.Op) error {
-	req := crm.Request{Intent: "node.import_copy"}
+func (run *importRun) describeUnknownNode(rd *store.Reader) error {
+	r := &run.report
+	if site, err := crm.SiteByName(rd, r.Site); site == nil {
+		message := fmt.Sprintf("the restored backup has no site %s; add it again with its territories and users", r.Site)
+		return cmp.Or[error](err, &crm.Error{Code: crm.CodeNotFound, Message: message})
+	}
+	r.Unknown, r.RemovedAt, r.Preview = true, run.App.Now().UTC(), run.until.IsZero()
+	return nil
+}
+
+// recordImport sets [crm.NodeImportedAt], which makes a backup and the searches for erased persons due.
+func (run *importRun) recordImport(ctx context.Context) error {
+	op, now := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode}, crm.InstantValue(run.App.Now())
 	err := run.read(ctx, func(rd *store.Reader) error {
 		node, err := run.node(rd)
-		if err == nil {
-			req.Ops = []crm.Op{build(rd, node)}
+		if err != nil {
+			return err
 		}
-		return err
+		if node.Value(crm.NodeImportedAt).Equal(now) { // an equal value would keep its revision
+			now = crm.InstantMillis(now.Time().UnixMilli() + 1)
+		}
+		op.Record, op.BaseVersion, op.Cells = node.ID, rd.Version(node), []crm.Input{{Field: crm.NodeImportedAt, Value: now}}
+		return nil
 	})
-	if err == nil {
-		_, err = run.App.Commit(ctx, app.Caller{Actor: app.ClusterActor, Channel: app.System}, req)
+	if err != nil {
+		return err
 	}
+	return run.commit(ctx, op)
+}
+
+func (run *importRun) commit(ctx context.Context, op crm.Op) error {
+	req := crm.Request{Intent: "node.copy", Ops: []crm.Op{op}}
+	_, err := run.App.Commit(ctx, app.Caller{Actor: app.ClusterActor, Channel: app.System}, req)
 	return err
 }

@@ -71,8 +71,11 @@ func importCopy(ctx context.Context, c *cli.Env, b client.Backups, disk fs.FS, f
 	if err != nil || !r.Preview {
 		return r, err
 	}
-	c.Note("Node %d (%s) was removed at %s. If it was stolen, the thief can write edits with any author and time.",
-		r.Node, r.Site, formatUTC(r.RemovedAt))
+	state := "was removed at " + formatUTC(r.RemovedAt)
+	if r.Unknown {
+		state = "joined after the restored backup. The import removes it, so the branch must join again"
+	}
+	c.Note("Node %d (%s) %s. If it was stolen, the thief can write edits with any author and time.", r.Node, r.Site, state)
 	if len(r.Authors) > 0 {
 		c.Note("The copy has edits by %s, up to %s.", cli.Sanitize(strings.Join(r.Authors, ", ")), formatUTC(r.NewestEdit))
 	}

@@ -62,7 +62,7 @@ function CopyCard({ copy }: { copy: Copy }) {
         <ErrorAlert error={run.error} />
         {run.data && <Summary result={run.data} />}
         {run.data?.removed_at && (run.data.preview || run.data.later_edits > 0) && (
-          <Confirmation removedAt={run.data.removed_at} onConfirm={run.mutate} />
+          <Confirmation removedAt={run.data.removed_at} unknown={run.data.unknown} onConfirm={run.mutate} />
         )}
       </Stack>
     </Paper>
@@ -110,12 +110,18 @@ function Summary({ result: r }: { result: CopyImport }) {
   );
 }
 
-function Confirmation({ removedAt, onConfirm }: { removedAt: string; onConfirm: (until: string) => void }) {
+type ConfirmationProps = { removedAt: string; unknown: boolean | undefined; onConfirm: (until: string) => void };
+
+function Confirmation({ removedAt, unknown, onConfirm }: ConfirmationProps) {
   const [until, setUntil] = useState("");
   return (
     <Alert color="yellow">
       <Stack gap="sm" align="flex-start">
-        <strong>{i18n.t("This server was removed on {time}", { time: formatDateTime(removedAt) })}</strong>
+        <strong>
+          {unknown
+            ? i18n.t("This server is not in the restored backup. The import removes it, so the branch must join again.")
+            : i18n.t("This server was removed on {time}", { time: formatDateTime(removedAt) })}
+        </strong>
         {i18n.t(
           "Continue only if you trust this disk. Someone who has stolen the server can write changes with any name and date.",
         )}

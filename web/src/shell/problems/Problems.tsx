@@ -1,3 +1,4 @@
+import { i18n } from "@lingui/core";
 import { Alert } from "@mantine/core";
 import type { ComponentType } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
@@ -20,6 +21,10 @@ const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
   clock_wrong: WrongClock,
   keys_locked: KeysLocked,
   keys_not_saved: KeysNotSaved,
+  node_unknown: () =>
+    i18n.t(
+      "This server cannot sync, because head office does not recognize it. Your work is kept. Ask head office to import the second copy.",
+    ),
   second_copy_failed: SecondCopyProblem,
   second_copy_same_disk: SecondCopyProblem,
   second_copy_other: OtherCopyProblem,
