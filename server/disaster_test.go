@@ -1,0 +1,250 @@
+package server_test
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+)
+
+// A disasterDrill is a copyDrill whose master has a backup target.
+type disasterDrill struct {
+	*copyDrill
+	key      api.ClusterRecoveryKey
+	manifest backupset.Manifest // the backup to restore
+}
+
+func runDisasterDrill(t *testing.T, test func(*disasterDrill)) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		target := t.TempDir()
+		hq := servertest.NewMaster(t, func(s *config.Settings, _ *config.Env) { s.Backup.Target = target })
+		test(&disasterDrill{copyDrill: newCopyDrill(t, hq)})
+	})
+}
+
+func (d *disasterDrill) backUp() { d.key, d.manifest = replaceRecoveryKey(d.T, d.hq) }
+
+func (d *disasterDrill) chooseLatestBackup() {
+	servertest.PassTime(5 * time.Second)
+	schedule, err := d.hq.Client.Backups().Schedule(d.Context())
+	must(d, err)
+	d.manifest = schedule.Last
+}
+
+// loseHeadOffice restores the backup into an empty directory.
+func (d *disasterDrill) loseHeadOffice() datadir.Restored {
+	servertest.PassTime(3 * time.Second)
+	d.hq.Stop()
+	s := d.hq.Settings
+	must(d, os.RemoveAll(s.Dir))
+	target, err := backup.Open(s.Backup, nil)
+	must(d, err)
+	u, err := recovery.Unpack(d.Context(), target, d.manifest, []byte(d.key.Secret), d.TempDir(), servertest.Env())
+	must(d, err)
+	must(d, u.InstallIdentity(s.Dir))
+	result, err := u.Restore(d.Context(), s, servertest.Env())
+	must(d, err)
+	d.hq.Restart(d)
+	return result
+}
+
+func (d *disasterDrill) addAnn() string {
+	defer servertest.PassTime(time.Second)
+	fields := api.Fields{"first_name": "Ann", "last_name": "Torvik", "email": "ann.torvik@x.example", "account": d.account}
+	return d.branch.Create(d, "contact", fields)
+}
+
+func (d *disasterDrill) describeAccount(text string) {
+	d.branch.Patch(d, "account", d.account, api.Fields{"description": text})
+	servertest.PassTime(time.Second)
+}
+
+func (d *disasterDrill) erase(contact string) string {
+	result, err := d.hq.Client.Privacy().Erase(d.Context(), api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
+	must(d, err)
+	return result.Erasures[0]
+}
+
+func (d *disasterDrill) wantErased(description string) {
+	d.Helper()
+	servertest.PassTime(30 * time.Second)
+	d.hq.WantColumn(d, "account", "", "description", description)
+	d.hq.WantCount(d, "contact", `last_name == "Torvik"`, 0)
+}
+
+func (d *disasterDrill) removeBranch() {
+	d.branch.Stop()
+	must(d, d.hq.Master().RemoveNode(d.Context(), "admin", d.branch.Identity().Node))
+}
+
+func (d *disasterDrill) confirmImport() api.CopyImport {
+	r, err := d.tryImport(d.clone(d.disk), time.Now())
+	must(d, err)
+	return r
+}
+
+func (d *disasterDrill) issueInvoice(at *servertest.Node) {
+	at.Create(d, "invoice", api.Fields{"account": d.account, "invoice_date": "2026-01-01"})
+	servertest.PassTime(time.Second)
+}
+
+func TestDisaster_ErasureCoversLateEdits(t *testing.T) {
+	for _, name := range []string{"in the backup", "after the backup", "after the backup without a courier"} {
+		t.Run(name, func(t *testing.T) {
+			runDisasterDrill(t, func(d *disasterDrill) {
+				d.backUp()
+				ann := d.addAnn()
+				if d.confirmImport(); name == "in the backup" {
+					d.chooseLatestBackup()
+				}
+				d.erase(ann)
+				d.loseHeadOffice()
+				if !strings.HasSuffix(name, "courier") {
+					d.describeAccount("Call Ann Torvik")
+					d.confirmImport()
+					d.wantErased("Call (erased)")
+				}
+				d.describeAccount("Write to ann.torvik@x.example")
+				d.branch.Reconnect(d)
+				d.wantErased("Write to (erased)")
+				d.branch.WantColumn(d, "account", "", "description", "Write to (erased)")
+				d.hq.WantCount(d, "erasure", "searching == true", 0)
+			})
+		})
+	}
+}
+
+func TestDisaster_ErasureCoversARemovedNode(t *testing.T) {
+	runDisasterDrill(t, func(d *disasterDrill) {
+		ann := d.addAnn()
+		d.confirmImport()
+		d.addAnn()
+		d.describeAccount("Call Ann Torvik")
+		d.removeBranch()
+		erasure := d.erase(ann)
+		want := func(complete, kept bool) {
+			d.Helper()
+			r, err := d.hq.Client.Privacy().Receipt(d.Context(), erasure)
+			if err != nil || r.Complete != complete || strings.Contains(r.Text(), "kept encrypted") != kept {
+				d.Errorf("got %v and\n%s\nwant complete %t, identifiers kept %t", err, r.Text(), complete, kept)
+			}
+		}
+		servertest.PassTime(time.Minute)
+		want(true, true)
+		early := d.confirmImport()
+		want(false, true)
+		d.wantErased("Call (erased)")
+
+		d.hq.Restart(d, func(_ *config.Settings, env *config.Env) {
+			env.Now = func() time.Time { return time.Now().AddDate(0, 0, 91) }
+		})
+		d.hq.ConfirmClock(d)
+		servertest.PassTime(time.Minute)
+		want(true, false)
+		if late := d.confirmImport(); early.MissedErasures || !late.MissedErasures {
+			d.Errorf("got %+v and %+v, want a warning only after the identifiers have expired", early, late)
+		}
+	})
+}
+
+func TestDisaster_RevocationsThatNoBranchHasSeen(t *testing.T) {
+	runDisasterDrill(t, func(d *disasterDrill) {
+		add := func(name string) string {
+			return d.hq.Create(d, "user", api.Fields{"name": name, "email": name + "@example.com", "roles": []string{"sales"}})
+		}
+		gone, back := add("gone"), add("back")
+		d.backUp()
+		d.hq.Patch(d, "user", back, api.Fields{"active": false})
+		servertest.PassTime(3 * time.Second)
+		d.confirmImport() // starts another backup, so the target has both versions of the statement
+		servertest.PassTime(3 * time.Second)
+		d.hq.Patch(d, "user", back, api.Fields{"active": true})
+		d.hq.Patch(d, "user", gone, api.Fields{"active": false})
+		d.loseHeadOffice()
+		d.hq.WantColumn(d, "user", "active == false", "name", "gone")
+	})
+}
+
+func TestDisaster_BackupFollowsJoinAndImport(t *testing.T) {
+	runDisasterDrill(t, func(d *disasterDrill) {
+		d.backUp()
+		d.issueInvoice(d.branch)
+		d.removeBranch()
+		d.confirmImport()
+		d.chooseLatestBackup()
+		d.loseHeadOffice()
+		d.hq.WantColumn(d, "invoice", "", "number", "INV-LISBON-000001")
+
+		servertest.PassTime(2 * time.Minute) // until the backup of the new timeline
+		d.branch = d.hq.Join(d, "lisbon", auth.RoleReplica)
+		d.chooseLatestBackup()
+		d.loseHeadOffice()
+		d.issueInvoice(d.branch)
+		d.branch.Sync(d, d.hq)
+		d.hq.WantCount(d, "invoice", "", 2)
+	})
+}
+
+func TestDisaster_ImportsANodeThatTheBackupLacks(t *testing.T) {
+	for _, site := range []string{"lisbon", "porto"} {
+		t.Run(site, func(t *testing.T) {
+			runDisasterDrill(t, func(d *disasterDrill) {
+				addPorto := func(options ...servertest.Option) *servertest.Node { return d.hq.AddBranch(d, "porto", "iberia", options...) }
+				d.backUp()
+				d.removeBranch()
+				if d.disk = d.TempDir(); site == "porto" {
+					d.branch = addPorto(withSecondCopy(d.disk))
+				} else {
+					d.branch = d.hq.Join(d, site, auth.RoleReplica, withSecondCopy(d.disk))
+				}
+				d.issueInvoice(d.branch)
+				d.loseHeadOffice()
+				d.issueInvoice(d.branch)
+				d.attach([]byte("contract"))
+				d.await(api.CopyCurrent, "node_unknown")
+				if site == "porto" {
+					_, err := d.tryImport(d.disk, time.Now())
+					servertest.WantCode(d, err, crm.CodeNotFound)
+					addPorto()
+				}
+				if r, err := d.tryImport(d.disk, time.Time{}); err != nil || !r.Preview || !r.Unknown {
+					d.Fatalf("got %+v, %v, want the preview of an unknown node", r, err)
+				}
+				d.hq.WantCount(d, "node", "number == 3", 0)
+				if r, again := d.confirmImport(), d.confirmImport(); r.Files != 1 || r.NeedReview != 0 || again.Edits != 0 {
+					d.Errorf("got %+v, and then %+v", r, again)
+				}
+				d.hq.WantCount(d, "invoice", "", 2)
+				d.hq.WantColumn(d, "node", "number == 3", "status", "removed")
+			})
+		})
+	}
+}
+
+func TestDisaster_ReportsSkippedNumbers(t *testing.T) {
+	runDisasterDrill(t, func(d *disasterDrill) {
+		d.issueInvoice(d.hq)
+		d.backUp()
+		ranges := d.loseHeadOffice().SkippedNumbers
+		r := ranges[slices.IndexFunc(ranges, func(r fsm.NumberRange) bool { return r.Entity == "invoice" })]
+		var last int
+		if _, err := fmt.Sscanf(r.Last, "INV-%d", &last); err != nil || r.First != "INV-000002" {
+			d.Fatalf("got %+v, %v, want a range from INV-000002", r, err)
+		}
+		d.issueInvoice(d.hq)
+		d.hq.WantCount(d, "invoice", fmt.Sprintf(`number == "INV-%06d"`, last+1), 1)
+	})
+}
