@@ -3,6 +3,7 @@ package audit
 import (
 	"bytes"
 	cryptorand "crypto/rand"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -283,6 +284,29 @@ func TestRestore_AddsOnlyMissingEntries(t *testing.T) {
 	for _, dir := range []string{own.cfg.Dir, empty, empty} {
 		must(t, Restore(file, Source{Node: 1, Dir: dir}))
 		c.wantEntries(dir, own, branch)
+	}
+}
+
+func TestCoverage_StatesTheSignedTimeAndTheGapOfARestore(t *testing.T) {
+	c, backedUp := newTestCluster(t), time.Now().AddDate(0, 0, 3).Truncate(time.Second) // later than the files' times
+	cfg := c.logConfig(1)
+	cfg.Now = func() time.Time { return backedUp }
+	lost := mustOpen(t, cfg)
+	c.write(lost, 10)
+	var saved bytes.Buffer
+	must(t, lost.Backup(&saved))
+	file, restored := filepath.Join(t.TempDir(), "audit.zip"), backedUp.Add(time.Hour)
+	must(t, os.WriteFile(file, saved.Bytes(), 0o600))
+	cfg.Dir, cfg.Now = filepath.Join(t.TempDir(), "audit"), func() time.Time { return restored }
+	must(t, Restore(file, Source{Node: 1, Dir: cfg.Dir}))
+	l, first := mustOpen(t, cfg), typicalEntry(c.rand, 0)
+	first.Time = restored
+	must(t, errors.Join(l.Add(first), l.Flush()))
+	got, err := l.Searcher().Coverage(nil)
+	must(t, err)
+	gaps := got[0].Gaps
+	if !got[0].CompleteUntil.Equal(backedUp) || len(gaps) != 1 || !gaps[0].From.Equal(backedUp) || !gaps[0].To.Equal(restored) {
+		t.Errorf("got %v, want a gap from %v to %v", got, backedUp, restored)
 	}
 }
 

@@ -245,13 +245,19 @@ func (s *Searcher) Coverage(sites map[crm.NodeID]string) (list []disclosure.LogC
 		c.Entries, c.Missing, c.Forked = c.Entries+p.end-p.first, c.Missing+max(0, p.first-end), c.Forked || p.first < min(end, p.end)
 		out[p.source.Node], ends[p.source.Node] = c, max(end, p.end)
 	}
+	signedAt := map[crm.NodeID][]time.Time{}
 	for _, source := range copies {
 		_, signed := readStatement(source.Dir)
-		if info, err := os.Stat(filepath.Join(source.Dir, statementFile)); err == nil && info.ModTime().Before(signed.Time) {
-			signed.Time = info.ModTime().UTC().Truncate(time.Second) // the node's clock was ahead
-		}
+		signedAt[source.Node] = append(signedAt[source.Node], signed.Time)
 		if c := out[source.Node]; signed.Time.After(c.CompleteUntil) {
 			c.CompleteUntil = signed.Time
+			out[source.Node] = c
+		}
+	}
+	for _, source := range append(copies, Source{Node: s.Node, Dir: s.Dir}) {
+		if gap := gapBefore(source, signedAt[source.Node]); !gap.From.IsZero() {
+			c := out[source.Node]
+			c.Gaps = append(c.Gaps, gap)
 			out[source.Node] = c
 		}
 	}
@@ -261,4 +267,21 @@ func (s *Searcher) Coverage(sites map[crm.NodeID]string) (list []disclosure.LogC
 		list = append(list, c)
 	}
 	return list, err
+}
+
+// gapBefore returns the period between the start of a new log and the end of its node's previous one, or the zero value.
+// signedAt has the times up to which the copies of that node's logs are complete.
+func gapBefore(source Source, signedAt []time.Time) (gap disclosure.LogGap) {
+	if len(signedAt) == 0 || len(signedAt) == 1 && source.Index > 0 {
+		return gap
+	}
+	for first, err := range readSegments(source.Dir, []int64{0}, Query{}) {
+		for _, t := range signedAt { // they have whole seconds; a search reports err
+			if err == nil && t.Before(first.Time.Truncate(time.Second)) && t.After(gap.From) {
+				gap = disclosure.LogGap{From: t, To: first.Time}
+			}
+		}
+		break
+	}
+	return gap
 }

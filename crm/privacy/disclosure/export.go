@@ -69,6 +69,13 @@ type LogCoverage struct {
 	CompleteUntil time.Time `json:"complete_until,omitzero" doc:"Any later entries have not arrived; omitted if none has"`
 	Missing       int64     `json:"missing,omitempty" doc:"Number of earlier entries that have not arrived"`
 	Forked        bool      `json:"forked,omitempty" doc:"The node has sent several versions of its log, which are all included"`
+	Gaps          []LogGap  `json:"gaps,omitempty" doc:"Periods whose entries were lost with a disk, as between a backup and its restore"`
+}
+
+// A LogGap is the period between the last known state of a node's log and the first entry of its next log.
+type LogGap struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
 }
 
 func (c LogCoverage) String() string {
@@ -79,7 +86,11 @@ func (c LogCoverage) String() string {
 	if c.CompleteUntil.IsZero() {
 		return text + ": nothing received yet"
 	}
-	text += ": complete up to " + c.CompleteUntil.UTC().Format("2006-01-02 15:04:05 UTC")
+	format := func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+	text += ": complete up to " + format(c.CompleteUntil)
+	for _, gap := range c.Gaps {
+		text += fmt.Sprintf("; any entries between %s and %s were lost with its disk", format(gap.From), format(gap.To))
+	}
 	if c.Missing > 0 {
 		text += fmt.Sprintf("; earlier entries that are missing: %d", c.Missing)
 	}
