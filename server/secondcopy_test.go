@@ -313,6 +313,28 @@ func TestSecondCopy_FollowsNoLinkOutOfTheDisk(t *testing.T) {
 	})
 }
 
+func TestSecondCopy_RepairsDamagedFiles(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		for i := range 3 {
+			d.attach(make([]byte, 1<<20+5000+i))
+		}
+		d.branch.Stop()
+		paths := d.glob(d.disk, "2-files/*")
+		read := func(i int) []byte { b, err := os.ReadFile(paths[i]); must(d, err); return b }
+		changed, cut, intact := read(0), read(1), read(2)
+		changed[len(changed)-1] ^= 1
+		must(d, errors.Join(os.WriteFile(paths[0], changed, 0o600), os.WriteFile(paths[1], cut[:len(cut)-1], 0o600)))
+		d.branch.Restart(d)
+		d.await(api.CopyCurrent, secondcopy.CodeSameDisk)
+		if r, err := d.tryImport(d.disk, time.Time{}); err != nil || r.Files != 3 || r.Damaged != 0 {
+			d.Errorf("got %+v, %v, want three files", r, err)
+		}
+		if !bytes.Equal(read(2), intact) {
+			d.Error("the intact file was written again")
+		}
+	})
+}
+
 func TestSecondCopy_RolledBackNodeKeepsTheEarlierCopy(t *testing.T) {
 	runCopyDrill(t, func(d *copyDrill) {
 		d.branch.Stop()

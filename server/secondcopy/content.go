@@ -1,11 +1,13 @@
 package secondcopy
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"sync"
 
@@ -28,6 +30,7 @@ type contentCopy struct {
 type partialContent struct {
 	file
 	copied int64 // bytes of the blob
+	exists bool  // the disk had the file already; size and copied say how much of it has been checked
 }
 
 // contentName reveals nothing about the content, because an ID includes its random owner.
@@ -47,9 +50,8 @@ func (c *contentCopy) attach(_ context.Context, progress func()) error {
 	names, err := c.dir.list("*.t??")
 	for _, name := range names {
 		path := c.dir.join(name)
-		info, statErr := path.stat()
-		if id, ok := needed[name]; ok && statErr == nil && info.Size() > id.Size { // a repair of FAT can truncate it
-			c.done[id] = true
+		if id, ok := needed[name]; ok {
+			c.partial[id] = &partialContent{file: file{path: path}, exists: true}
 		} else {
 			err = cmp.Or(err, path.remove())
 		}
@@ -67,7 +69,7 @@ func (c *contentCopy) isCurrent() bool {
 
 func (c *contentCopy) check() error { return nil } // the logs notice a change of disks
 
-// step removes one file, or copies one chunk of the blob with the fewest bytes left, so that a large file does not
+// step removes one file, or copies or checks one chunk of the blob with the fewest bytes left, so that a large file does not
 // delay small ones.
 func (c *contentCopy) step(ctx context.Context) (more bool, err error) {
 	ids, err := c.blobs.Uploads()
@@ -97,6 +99,9 @@ func (c *contentCopy) step(ctx context.Context) (more bool, err error) {
 	if least < 0 {
 		return false, nil
 	}
+	if p := c.partial[next]; p.exists {
+		return true, c.checkChunk(next, p)
+	}
 	return true, c.copyChunk(ctx, next, c.partial[next])
 }
 
@@ -117,6 +122,31 @@ func (c *contentCopy) markDone(id blob.ID) {
 	defer c.mu.Unlock()
 	delete(c.partial, id)
 	c.done[id] = true
+}
+
+// checkChunk reads the next chunk of an existing file. It removes a damaged file, which is then written again.
+func (c *contentCopy) checkChunk(id blob.ID, p *partialContent) error {
+	count := 1
+	if p.size == 0 {
+		count += 2 // the header and the blob's ID
+	}
+	err := p.path.use(os.O_RDONLY, func(f *os.File) (err error) {
+		frames := frameReader{r: bufio.NewReader(io.NewSectionReader(f, p.size, maxFile))}
+		for ; count > 0 && err == nil; count-- {
+			_, err = frames.next()
+		}
+		if err == nil {
+			p.size, p.copied = p.size+frames.offset, min(id.Size, p.copied+chunkSize)
+		}
+		return err
+	})
+	if err != nil {
+		return c.drop(id)
+	}
+	if p.copied == id.Size {
+		c.markDone(id)
+	}
+	return nil
 }
 
 func (c *contentCopy) copyChunk(ctx context.Context, id blob.ID, p *partialContent) error {
