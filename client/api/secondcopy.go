@@ -16,6 +16,9 @@ const (
 	CopyFailed  CopyState = "failed" // the node's problems say why
 )
 
+// CodeCopySameDisk is the node problem of a second copy that would be lost with the node's own disk, whatever its state.
+const CodeCopySameDisk crm.Code = "second_copy_same_disk"
+
 // A CopyImport is the result of importing a replica's second copy, or one of its files.
 type CopyImport struct {
 	Node      crm.NodeID `json:"node"`

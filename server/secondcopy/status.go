@@ -17,7 +17,7 @@ import (
 // Codes of node problems and of an alert.
 const (
 	CodeFailed   crm.Code = "second_copy_failed"
-	CodeSameDisk crm.Code = "second_copy_same_disk"
+	CodeSameDisk crm.Code = api.CodeCopySameDisk
 	CodeOther    crm.Code = "second_copy_other"
 	CodeImported crm.Code = "second_copy_imported"
 )

@@ -33,9 +33,9 @@ test("staff see a missing second disk, and head office imports the copy of a rem
   await hq.whilePaused(async () => {
     await mkdir(disk);
     await branch.killAndRestart();
-    await awaitOutput(/second copy\W+current/, "status");
+    await awaitOutput(/no second disk \(current/, "status");
     await cluster.create("lisbon", "account", { name: "Made offline" });
-    await awaitOutput(/second copy\W+current/, "status");
+    await awaitOutput(/no second disk \(current/, "status");
     await branch.stop();
   });
   await cluster.run("hq", "node", "remove", "lisbon");

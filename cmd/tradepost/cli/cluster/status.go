@@ -217,7 +217,9 @@ func addReplicaRows(g *cli.Grid, s api.Status, now time.Time) {
 	if s.LastError != "" {
 		g.Add("last error", strings.ReplaceAll(s.LastError, "\n", "; ")+" ["+string(s.Code)+"]")
 	}
-	if s.SecondCopy != "" {
+	if slices.ContainsFunc(s.Problems, func(p api.NodeProblem) bool { return p.Code == api.CodeCopySameDisk }) {
+		g.Add("second copy", fmt.Sprintf("not working: no second disk (%s on this computer's own disk)", s.SecondCopy))
+	} else if s.SecondCopy != "" {
 		g.Add("second copy", s.SecondCopy)
 	}
 	if s.DiskEncryption != "" {
