@@ -61,7 +61,7 @@ func (b Backups) Import(ctx context.Context, disk fs.FS, folder string, until ti
 			total = r
 		default:
 			total.Files, total.AuditEntries = total.Files+r.Files, total.AuditEntries+r.AuditEntries
-			total.MissingFiles, damaged = r.MissingFiles, damaged+r.Damaged
+			total.MissingFiles, total.Missing, damaged = r.MissingFiles, r.Missing, damaged+r.Damaged
 		}
 	}
 	if total.Damaged += damaged; total.Node == 0 {

@@ -134,7 +134,8 @@ func TestSecondCopy_CourierTripsApplyOnce(t *testing.T) {
 		servertest.WantNoLeaks(d, d.disk, "Quintanilha", "confidential")
 		incomplete := d.clone(d.disk)
 		must(d, os.Truncate(d.glob(incomplete, "2-files/*")[0], 1<<20+5000))
-		if r := d.wantImport(incomplete, 2); r.Files != 0 || r.Damaged != 1 || r.MissingFiles != 1 {
+		if r := d.wantImport(incomplete, 2); r.Files != 0 || r.Damaged != 1 || r.MissingFiles != 1 ||
+			r.Missing[0] != (api.MissingFile{Name: "scan.bin", Entity: "account", Record: d.account}) {
 			d.Errorf("truncated file: got %+v", r)
 		}
 		var got bytes.Buffer
@@ -331,6 +332,40 @@ func TestSecondCopy_RepairsDamagedFiles(t *testing.T) {
 		}
 		if !bytes.Equal(read(2), intact) {
 			d.Error("the intact file was written again")
+		}
+	})
+}
+
+func TestSecondCopy_ReportsWhatTheBranchDoesNotKnow(t *testing.T) {
+	inStaffedSite(t, func(s *staffedSite) {
+		d := &copyDrill{T: s.T, hq: s.hq, branch: s.lisbon, disk: s.TempDir()}
+		deactivate := func(by *client.Client, name string) { must(d, s.edit(by, name, api.Fields{"active": false})) }
+		for _, name := range []string{"known", "local", "inactive", "deleted"} {
+			s.add(name, nil)
+		}
+		s.add("elsewhere", api.Fields{"site": "hq"})
+		deactivate(s.hq.Client, "known")
+		d.branch.Restart(d, withSecondCopy(d.disk))
+		servertest.PassTime(2 * time.Minute) // until the masters have logged its progress
+		d.branch.Disconnect(d)
+		contact := time.Now()
+		deactivate(s.hq.Client, "inactive")
+		deactivate(s.hq.Client, "elsewhere")
+		s.remove("user", s.ids["deleted"])
+		servertest.PassTime(2 * time.Minute)
+		deactivate(s.signIn(d.branch, "mia", firstStaffPassword), "local")
+		servertest.PassTime(time.Second)
+		r, err := d.tryImport(d.disk, time.Time{})
+		if want := []string{"deleted@example.com", "inactive@example.com"}; err != nil || !slices.Equal(r.RevokedUsers, want) {
+			d.Errorf("got %v, %v, want %v", r.RevokedUsers, err, want)
+		}
+		var nodes api.Items[api.Node]
+		must(d, d.hq.Client.Do(d.Context(), "GET", "/api/v1/nodes", nil, &nodes))
+		days := func(t time.Time) float64 { return t.Sub(contact).Round(time.Hour).Hours() / 24 }
+		for _, o := range []*api.OfflineNode{r.Offline, nodes.Items[1].Offline} {
+			if o == nil || days(o.LeaseEnd) != 30 || days(o.ConnectBy) != 90 || o.LastEdit.Before(contact.Add(time.Minute)) {
+				d.Errorf("got %+v for a branch that went offline at %v", o, contact)
+			}
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A Lease is the offline lease of a replica.
@@ -76,4 +77,29 @@ func (s Service) ExtendLease(_ context.Context, c *app.Call, in api.ExtendLeaseR
 // describeExtension returns the same text at the master and at the replica, so that their audit entries can be matched.
 func describeExtension(id auth.LeaseID, until time.Time) string {
 	return fmt.Sprintf("lease %s of node %d until %s", id, id.Node, until.UTC().Format(time.RFC3339))
+}
+
+// DescribeOffline returns the limits of a node that stays offline, or nil unless it is a replica that has not been
+// removed. rd must be unrestricted, and at a master.
+func DescribeOffline(rd *store.Reader, node *crm.Record) (*api.OfflineNode, error) {
+	if node.Value(crm.NodeRole).Str() != string(auth.RoleReplica) || node.Value(crm.NodeStatus).Str() == "removed" {
+		return nil, nil
+	}
+	state, _, err := rd.NodeState(crm.NodeID(node.Value(crm.NodeNumber).Int()))
+	if err != nil || state.LastContactMillis == 0 {
+		return nil, err
+	}
+	site, err := crm.SiteByName(rd, node.Value(crm.NodeSite).Str())
+	if site == nil {
+		return nil, err
+	}
+	contact := time.UnixMilli(state.LastContactMillis).UTC()
+	out := &api.OfflineNode{ConnectBy: contact.AddDate(0, 0, auth.MaxOfflineDays)}
+	if state.LastHLC != 0 {
+		out.LastEdit = state.LastHLC.Time().UTC()
+	}
+	if term := site.Cell(crm.SiteLeaseHours); term == nil || term.Stamp.Rev <= state.Cursor {
+		out.LeaseEnd = contact.Add(auth.LeaseTerm(int(site.Value(crm.SiteLeaseHours).Int())))
+	}
+	return out, nil
 }

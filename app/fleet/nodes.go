@@ -76,6 +76,11 @@ func (s Service) Nodes(ctx context.Context, c *app.Call, _ app.None) (out api.It
 					return err
 				}
 			}
+			if c.App.Env().Master && !rd.Restricted() && n.Reachability == api.Unreachable {
+				if n.Offline, err = DescribeOffline(rd.Reader, rec); err != nil {
+					return err
+				}
+			}
 			out.Items = append(out.Items, n)
 		}
 		return nil

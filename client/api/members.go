@@ -34,7 +34,16 @@ type Node struct {
 	FrozenSince       *time.Time   `json:"frozen_since,omitempty"`
 	ThawedAt          *time.Time   `json:"thawed,omitempty"` // when it was thawed; set while the thaw waits for one of its disks to connect
 
-	Enrollment *Enrollment `json:"enrollment,omitempty"` // set while the node waits for approval; reported by masters only
+	Enrollment *Enrollment  `json:"enrollment,omitempty"` // set while the node waits for approval; reported by masters only
+	Offline    *OfflineNode `json:"offline,omitempty"`    // set for an unreachable replica; reported by masters only
+}
+
+// An OfflineNode is what the masters know about a replica that is not connected. The limits are estimated from its last
+// contact, and can be a few hours late.
+type OfflineNode struct {
+	LastEdit  time.Time `json:"last_edit,omitzero" doc:"Time of its last edit that has synced or was imported"`
+	LeaseEnd  time.Time `json:"lease_end,omitzero" doc:"From then on, editing needs extension codes; omitted if its lease term has changed since"`
+	ConnectBy time.Time `json:"connect_by" doc:"From then on, its lease cannot be extended"`
 }
 
 // An Enrollment is the request of a replica to replace its expired certificate.

@@ -34,10 +34,21 @@ type CopyImport struct {
 	NewestEdit time.Time `json:"newest_edit,omitzero" doc:"Time of the last edit in the copy"`
 	Authors    []string  `json:"authors,omitempty" doc:"Up to 50 authors of the new and later edits"`
 
+	Offline      *OfflineNode  `json:"offline,omitempty" doc:"Omitted if the node was removed"`
+	RevokedUsers []string      `json:"revoked_users,omitempty" doc:"Deactivated and deleted users who can sign in at the node until it connects"`
+	Missing      []MissingFile `json:"missing,omitempty" doc:"Up to 50 of missing_files"`
+
 	Files        int `json:"files" doc:"New attachments"`
 	AuditEntries int `json:"audit_entries" doc:"New audit entries"`
 
 	Damaged        int  `json:"damaged" doc:"Parts of the copy that are missing or could not be read to their end"`
 	MissingFiles   int  `json:"missing_files" doc:"The node's attachments that still lack content; counted with the audit log"`
 	MissedErasures bool `json:"missed_erasures,omitempty" doc:"The removed node missed the erasure of a person for whom the masters can no longer search"`
+}
+
+// A MissingFile is an attachment without content, and the record that it is attached to.
+type MissingFile struct {
+	Name   string `json:"name"`
+	Entity string `json:"entity"`
+	Record string `json:"record"`
 }

@@ -247,8 +247,12 @@ type importCopyInput struct {
 	Body  io.Reader `contentType:"application/octet-stream"`
 }
 
-func (b *Backups) importCopy(ctx context.Context, _ *app.Call, in importCopyInput) (api.CopyImport, error) {
-	return b.Import(ctx, in.Body, in.Edits, in.Until)
+func (b *Backups) importCopy(ctx context.Context, c *app.Call, in importCopyInput) (api.CopyImport, error) {
+	out, err := b.Import(ctx, in.Body, in.Edits, in.Until)
+	for _, file := range out.Missing {
+		c.DiscloseIDString(file.Entity, file.Record)
+	}
+	return out, err
 }
 
 // withScheduler adapts a method of the backup scheduler. The returned function fails with not_found if the

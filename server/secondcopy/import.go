@@ -16,7 +16,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 // maxFile is the number of bytes that are read of one file: the largest blob with its frames.
@@ -69,7 +68,9 @@ func (im Importer) Import(ctx context.Context, body io.Reader, hasEdits bool, un
 		err = errForged
 	}
 	if err = run.tolerateDamage(err); err == nil && o.kind == kindAudit {
-		err = run.countMissing(ctx)
+		err = run.read(ctx, run.listMissing)
+	} else if err == nil && o.kind == kindEdits {
+		err = run.read(ctx, run.describeOffline)
 	}
 	if o.kind != kindContent && !run.report.Preview && (err == nil || run.submitted) { // the audit log follows the files
 		err = cmp.Or(err, run.recordImport(context.WithoutCancel(ctx)))
@@ -155,19 +156,4 @@ func (run *importRun) importAudit(o *opener) error {
 		return flush()
 	})
 	return cmp.Or(flush(), err)
-}
-
-// countMissing counts the files that were attached at the node and that this master lacks.
-func (run *importRun) countMissing(ctx context.Context) error {
-	var ids []blob.ID
-	err := run.read(ctx, func(rd *store.Reader) (err error) {
-		ids, err = blobsync.AttachedAt(rd, run.report.Node)
-		return err
-	})
-	for _, id := range ids {
-		if !run.App.Env().Blobs.IsLocal(id) {
-			run.report.MissingFiles++
-		}
-	}
-	return err
 }

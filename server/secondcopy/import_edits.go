@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	batchSize  = 64 << 10 // bytes of edits in one submission, unless a single edit is larger
-	maxAuthors = 50       // in a report
+	batchSize = 64 << 10 // bytes of edits in one submission, unless a single edit is larger
+	maxListed = 50       // authors or files in a report
 )
 
 var (
@@ -133,7 +133,7 @@ func (run *importRun) planEdits(o *opener) (plan, error) {
 		} else {
 			r.Edits, p.end = r.Edits+1, e.Seq
 		}
-		if e.Actor != "" && len(r.Authors) < maxAuthors && !slices.Contains(r.Authors, e.Actor) {
+		if e.Actor != "" && len(r.Authors) < maxListed && !slices.Contains(r.Authors, e.Actor) {
 			r.Authors = append(r.Authors, e.Actor)
 		}
 		return nil

@@ -54,17 +54,17 @@ func (r *Replicator) Import(ctx context.Context, from crm.NodeID, id blob.ID, co
 	return !stored, r.Replicate(ctx, id)
 }
 
-// AttachedAt returns the blobs of live records that were attached at a node.
-func AttachedAt(rd *store.Reader, node crm.NodeID) (ids []blob.ID, err error) {
+// MissingFrom returns the live records whose blobs were attached at a node and are not stored here.
+func (r *Replicator) MissingFrom(rd *store.Reader, node crm.NodeID) (owners []*crm.Record, err error) {
 	for e := range rd.Schema().BlobEntities() {
 		for rec, err := range rd.Scan(e) {
 			if err != nil {
 				return nil, err
 			}
-			if ref := referenceOf(rd.Schema(), rec); ref.exists() && ref.author == node {
-				ids = append(ids, ref.id)
+			if ref := referenceOf(rd.Schema(), rec); ref.exists() && ref.author == node && !r.IsLocal(ref.id) {
+				owners = append(owners, rec)
 			}
 		}
 	}
-	return ids, nil
+	return owners, nil
 }

@@ -104,6 +104,18 @@ func printImport(w io.Writer, r api.CopyImport) {
 	warn("edits left out", r.LaterEdits, "pass a later --until to import them")
 	warn("damaged parts", r.Damaged, "they were imported up to the damage, so check the branch's latest work")
 	warn("files without content", r.MissingFiles, "import a later copy, or attach them again")
+	for _, file := range r.Missing {
+		g.Add("missing file", fmt.Sprintf("%s, on %s %s", file.Name, file.Entity, file.Record))
+	}
+	if len(r.RevokedUsers) > 0 {
+		g.Add("can still sign in there", strings.Join(r.RevokedUsers, ", ")+"; ask the site's manager to deactivate them")
+	}
+	if o := r.Offline; o != nil {
+		if !o.LeaseEnd.IsZero() {
+			g.Add("needs extension codes from", o.LeaseEnd.Format(time.DateOnly))
+		}
+		g.Add("must connect before", o.ConnectBy.Format(time.DateOnly))
+	}
 	if r.MissedErasures && r.Edits > 0 {
 		g.Add("erasures", "the node missed an erasure; check the imported work for mentions of erased persons")
 	}

@@ -4,7 +4,9 @@ import { useMutation } from "@tanstack/react-query";
 import { Fragment, useRef, useState } from "react";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDateTime, numberLocale } from "../../ui/format";
+import { AnchorLink } from "../../ui/links";
 import css from "./fleet.module.css";
+import { describeOffline } from "./health";
 import { type Copy, type CopyImport, findCopies, importCopy } from "./secondCopy";
 
 // ImportCopy imports the second copies on a branch's disk, at a master.
@@ -96,6 +98,26 @@ function Summary({ result: r }: { result: CopyImport }) {
             ),
         )}
       </dl>
+      {r.missing?.map(({ name, entity, record }) => (
+        <AnchorLink
+          key={`${record}/${name}`}
+          to="/$entity/$id"
+          params={{ entity, id: record }}
+          target="_blank"
+          size="sm"
+        >
+          {i18n.t("Missing file: {name}", { name })}
+        </AnchorLink>
+      ))}
+      {r.offline && <Text size="sm">{describeOffline({ ...r.offline, last_edit: undefined }).join(" ")}</Text>}
+      {r.revoked_users && (
+        <Alert color="yellow">
+          {i18n.t(
+            "These former users can sign in at the branch until it connects. Ask its manager to deactivate them: {users}",
+            { users: r.revoked_users.join(", ") },
+          )}
+        </Alert>
+      )}
       {r.damaged > 0 && (
         <Alert color="yellow">
           {i18n.t("Part of the copy is damaged or missing. Ask the branch to check that its latest work has arrived.")}

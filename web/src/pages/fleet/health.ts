@@ -33,6 +33,15 @@ function formatPastTime(seconds: number, now = Date.now()): string {
 export const formatAge = (seconds: number) =>
   seconds < 120 ? i18n.t("{seconds} s ago", { seconds: Math.round(seconds) }) : formatPastTime(seconds);
 
+// describeOffline says which changes of an offline branch have arrived, and how long it can continue.
+export function describeOffline(o: FleetNode["offline"]): string[] {
+  return [
+    o?.last_edit && i18n.t("Its last synced or imported change is from {time}.", { time: formatDateTime(o.last_edit) }),
+    o?.lease_end && i18n.t("From {date}, editing there needs extension codes.", { date: formatDate(o.lease_end) }),
+    o && i18n.t("The branch must connect before {date}.", { date: formatDate(o.connect_by) }),
+  ].filter((text) => text !== undefined);
+}
+
 // healthOf returns the most severe status of node n, as seen from currentNode.
 export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()): Health {
   const health = n.health;
@@ -73,7 +82,10 @@ export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()
         ? i18n.t("Unreachable")
         : i18n.t("Unreachable since {time}", { time: formatPastTime(lastSeen, now) }),
       n.role === "replica"
-        ? i18n.t("Ask the branch to check its network and server. Changes saved there in the meantime are kept.")
+        ? [
+            i18n.t("Ask the branch to check its network and server. Changes saved there in the meantime are kept."),
+            ...describeOffline(n.offline),
+          ].join(" ")
         : i18n.t("Check that this server is running. Users are not affected while a majority of masters is available."),
     );
   }

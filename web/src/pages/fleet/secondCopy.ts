@@ -52,6 +52,7 @@ export async function importCopy(copy: Copy, until: string | undefined, onProgre
     files: sum((r) => r.files),
     audit_entries: sum((r) => r.audit_entries),
     missing_files: sum((r) => r.missing_files),
+    missing: results.flatMap((r) => r.missing ?? []),
     damaged: sum((r) => r.damaged) + unreadable.length + copy.missingLogs,
   };
 }
