@@ -43,6 +43,7 @@ const (
 	CodeNoLeader          Code = "no_leader"          // no quorum of masters
 	CodeFenced            Code = "fenced"             // this disk is an old copy of the node's state
 	CodeFrozen            Code = "frozen"             // the node's history forked; an admin must resolve it
+	CodeNodeUnknown       Code = "node_unknown"       // the cluster has no record of the node
 	CodeRemoved           Code = "node_removed"       // the node was removed from the cluster
 	CodeRedacted          Code = "redacted"           // the edit's content was purged or corrupted at its branch
 	CodePoison            Code = "poison_mutation"    // evaluating the edit crashes the masters

@@ -116,7 +116,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 // refusalReasons are the error codes whose counters are initialized to zero, so that alerts catch the
 // first occurrence.
 var refusalReasons = []string{
-	string(crm.CodeForbidden), string(crm.CodeRemoved), string(crm.CodeFenced), string(crm.CodeFrozen),
+	string(crm.CodeForbidden), string(crm.CodeRemoved), string(crm.CodeNodeUnknown), string(crm.CodeFenced), string(crm.CodeFrozen),
 	string(syncserver.CodeClonedNode), string(crm.CodeTimeout), string(crm.CodeUnavailable),
 	string(syncproto.CodeFrame), string(syncproto.CodeVersion),
 }

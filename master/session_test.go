@@ -40,7 +40,7 @@ func TestSession_RejectsInvalidHello(t *testing.T) {
 			{"another cluster", warsaw.cert, func(h *syncproto.Hello) { h.Cluster = "c2" }, syncserver.CodeWrongCluster},
 			{"another node", warsaw.cert, func(h *syncproto.Hello) { h.Node = crm.NodeID(madrid.cert.Identity.Node) }, syncserver.CodeWrongNode},
 			{"a newer protocol", warsaw.cert, func(h *syncproto.Hello) { h.ProtoMin, h.ProtoMax = 90, 91 }, syncproto.CodeVersion},
-			{"no node record", unlisted, func(h *syncproto.Hello) { h.Node = 99 }, crm.CodeForbidden},
+			{"no node record", unlisted, func(h *syncproto.Hello) { h.Node = 99 }, crm.CodeNodeUnknown},
 			{"another site", moved, func(*syncproto.Hello) {}, crm.CodeForbidden},
 		}
 		for _, tt := range tests {

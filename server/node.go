@@ -36,6 +36,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/sales"
 	"github.com/tradepost-crm/tradepost/app/webhook"
 	"github.com/tradepost-crm/tradepost/app/workflow"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
@@ -240,6 +241,7 @@ func (n *Node) openStorage() (err error) {
 		n.storage = &storageMeter{master: n.master, now: n.env.Now}
 		err = n.openBackups()
 	} else if err == nil {
+		n.problems.add(func() *api.NodeProblem { return unknownNodeProblem(n.replica.Status()) })
 		err = openSecondCopy(n)
 	}
 	return err

@@ -41,14 +41,12 @@ func (p *problemChecks) metric() prometheus.Collector {
 	}, "code")
 }
 
-const codeNodeUnknown crm.Code = "node_unknown"
-
 // unknownNodeProblem reports that the masters refuse a replica's identity, as they do if it joined after a restored backup.
 func unknownNodeProblem(s replica.Status) *api.NodeProblem {
-	if s.Connected || s.Code != crm.CodeForbidden {
+	if s.Connected || s.Code != crm.CodeNodeUnknown {
 		return nil
 	}
-	return &api.NodeProblem{Code: codeNodeUnknown, Blocking: true,
+	return &api.NodeProblem{Code: s.Code, Blocking: true,
 		Message: "This node cannot sync, because the masters do not recognize it",
 		Remedy:  "Have head office import its second copy; " + crm.ReplaceNodeAdvice + "."}
 }

@@ -3,14 +3,12 @@ package server
 import (
 	"path/filepath"
 
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/secondcopy"
 )
 
 // openSecondCopy prepares a replica's second copy if its settings have a target.
 func openSecondCopy(n *Node) (err error) {
-	n.problems.add(func() *api.NodeProblem { return unknownNodeProblem(n.replica.Status()) })
 	target := n.settings.Backup.Target
 	if target == "" {
 		return nil

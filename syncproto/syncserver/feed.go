@@ -164,7 +164,7 @@ func (f *Feed) RecordSent(b *syncproto.Batch) {
 	}
 }
 
-// Next reads the next batch from one transaction. Its error has code forbidden or removed if the node no
+// Next reads the next batch from one transaction. Its error has code forbidden, node_unknown or node_removed if the node no
 // longer belongs to the cluster.
 func (f *Feed) Next(tx *store.Tx) (*syncproto.Batch, error) {
 	s, err := f.memberships.NodeStatus(tx, f.node)

@@ -162,7 +162,7 @@ func (s NodeStatus) CheckMember(id auth.Identity) error {
 	item := fmt.Sprintf("node %d", id.Node)
 	switch {
 	case !s.InMembership:
-		return &crm.Error{Code: crm.CodeForbidden, Op: "connect", Item: item,
+		return &crm.Error{Code: crm.CodeNodeUnknown, Op: "connect", Item: item,
 			Message: "the cluster has no such node; " + crm.ReplaceNodeAdvice}
 	case !s.Info.Active:
 		return &crm.Error{Code: crm.CodeRemoved, Op: "connect", Item: fmt.Sprintf("node %d", s.Info.Node),

@@ -94,7 +94,7 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 			add(preflight.Failure, "sync", stallRemedy, "%s", formatSync(r.Sync))
 		case r.Sync.State != api.SyncOffline:
 			add(preflight.Good, "sync", "", "%s", formatSync(r.Sync))
-		case slices.Contains([]crm.Code{crm.CodeFrozen, crm.CodeFenced, crm.CodeRemoved}, r.Code):
+		case slices.Contains([]crm.Code{crm.CodeFrozen, crm.CodeFenced, crm.CodeRemoved, crm.CodeNodeUnknown}, r.Code):
 			const remedy = "Edits stay pending until an admin intervenes. See NodeRejected in docs/operations/runbooks.md."
 			add(preflight.Failure, "connection to masters", remedy, "rejected by the masters: %s", r.LastError)
 		default:
