@@ -71,7 +71,7 @@ func (a *App) write(ctx context.Context, c Caller, consistency crm.Consistency, 
 			return err
 		}
 		built = *req
-		return a.checkLease(c)
+		return a.checkLease(c, rd.Schema(), built)
 	})
 	if err == nil {
 		err = a.fixIssuedDocuments(ctx, c, schema, &req)
@@ -132,9 +132,11 @@ func prebuilt(req crm.Request) Builder {
 }
 
 // checkLease returns an error if the node's offline lease has expired. The node's own alerts are exempt,
-// because they must reach the masters when it reconnects.
-func (a *App) checkLease(c Caller) error {
-	if a.cfg.CheckLease == nil || c.Actor == ClusterActor {
+// because they must reach the masters when it reconnects. So is removing a user's access, and so is a recovery code,
+// because someone must sign in to extend the lease.
+func (a *App) checkLease(c Caller, s *crm.Schema, req crm.Request) error {
+	usesRecoveryCode := c.Channel == SignIn && strings.HasPrefix(req.Intent, crm.IntentRecoveryPrefix)
+	if a.cfg.CheckLease == nil || c.Actor == ClusterActor || usesRecoveryCode || access.OnlyRemovesAccess(s, req.Ops) {
 		return nil
 	}
 	return a.cfg.CheckLease()

@@ -140,7 +140,7 @@ func testLeaseExpired(t *testing.T) {
 			{"POST", "/api/v1/favorites", `{"entity":"account","record":"` + saved.Item.ID + `"}`},
 			{"POST", "/api/v1/views", `{"name":"Mine","entity":"account"}`},
 			{"POST", "/api/v1/user/" + user.Item.ID + "/password", `{"password":"ladder quartz violin"}`},
-			{"POST", "/api/v1/user/" + user.Item.ID + "/invitation", `{}`}, {"POST", "/api/v1/user/" + user.Item.ID + "/sign-out", ""},
+			{"POST", "/api/v1/user/" + user.Item.ID + "/invitation", `{}`},
 		} {
 			request(browser, call[0], call[1], call[2], 503, "lease_expired")
 		}

@@ -297,3 +297,27 @@ func TestSiteManager_OwnResetStaysSetAtBranch(t *testing.T) {
 		}
 	})
 }
+
+func TestSiteManager_RemovesAccessAfterTheLeaseExpired(t *testing.T) {
+	inStaffedSite(t, func(s *staffedSite) {
+		s.add("rui", nil)
+		addSiteUser(s.T, s.hq, "eva@example.com", "sales", "lisbon")
+		_, recoveryCodes := newSiteBrowser(s.T, s.hq, "eva@example.com").enrollTOTP()
+		servertest.PassTime(time.Minute) // the branch gets a lease
+		s.lisbon.Disconnect(s)
+		s.lisbon.AgeLease(31 * 24 * time.Hour)
+		mia := s.signIn(s.lisbon, "mia", firstStaffPassword)
+		servertest.WantCode(s, s.edit(mia, "rui", api.Fields{"active": false, "roles": []string{"billing"}}), crm.CodeLeaseExpired)
+		must(s.T, mia.Users().SignOut(s.Context(), s.ids["rui"]))
+		must(s.T, s.edit(mia, "rui", api.Fields{"active": false}))
+		s.wantSignIn("rui", firstStaffPassword, false, s.lisbon)
+		for _, code := range recoveryCodes[:2] { // read-only, then locked
+			newSiteBrowser(s.T, s.lisbon, "eva@example.com").signIn(http.StatusCreated, code)
+			newSiteBrowser(s.T, s.lisbon, "eva@example.com").signIn(http.StatusUnauthorized, code)
+			s.lisbon.AgeLease(31 * 24 * time.Hour)
+		}
+		s.lisbon.Reconnect(s)
+		s.lisbon.Sync(s, s.hq)
+		s.wantSignIn("rui", firstStaffPassword, false, s.hq)
+	})
+}

@@ -93,3 +93,15 @@ func actorOfRecord(v crm.View, r *crm.Record) (string, error) {
 	}
 	return users.Row(r).Text(field.Email), nil
 }
+
+// OnlyRemovesAccess reports whether there are ops, and they only deactivate users or sign them out.
+func OnlyRemovesAccess(s *crm.Schema, ops []crm.Op) bool {
+	users := s.Entity("user")
+	isOtherChange := func(c crm.Input) bool {
+		f := users.FieldByID(c.Field)
+		return f == nil || f.Name != field.SignedOut && (f.Name != field.Active || !c.Value.Equal(crm.BoolValue(false)))
+	}
+	return users != nil && len(ops) > 0 && !slices.ContainsFunc(ops, func(op crm.Op) bool {
+		return op.Kind != crm.OpPatch || op.Entity != users.ID || slices.ContainsFunc(op.Cells, isOtherChange)
+	})
+}
