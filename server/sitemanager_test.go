@@ -321,3 +321,15 @@ func TestSiteManager_RemovesAccessAfterTheLeaseExpired(t *testing.T) {
 		s.wantSignIn("rui", firstStaffPassword, false, s.hq)
 	})
 }
+
+func TestDeactivatedUser_IsToldWhy(t *testing.T) {
+	inStaffedSite(t, func(s *staffedSite) {
+		s.add("rui", nil)
+		s.offline(func(mia *client.Client) {
+			rui := s.lisbon.ClientOf(s, s.ids["rui"])
+			must(s.T, s.edit(mia, "rui", api.Fields{"active": false}))
+			_, _, err := rui.Records().Page(s.Context(), "payment", client.Query{})
+			servertest.WantCode(s, err, crm.CodeUnauthorized)
+		})
+	})
+}

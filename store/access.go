@@ -143,6 +143,9 @@ func (r *Reader) Restricted() bool { return r.scope != nil }
 // LacksRole reports whether the actor is an active user without a role.
 func (r *Reader) LacksRole() bool { return r.scope != nil && r.scope.LacksRole() }
 
+// IsDeactivated reports whether the actor is a deactivated user.
+func (r *Reader) IsDeactivated() bool { return r.scope != nil && r.scope.IsDeactivated() }
+
 // PrecheckOps returns an error if the actor lacks permission for the edit. Call it before processing the
 // edit; see [access.Scope.PrecheckOps].
 func (r *Reader) PrecheckOps(ops []crm.Op) error {

@@ -142,6 +142,9 @@ func (s *Scope) userOf(e *crm.Entity, address string) (*crm.Record, error) {
 // exist.
 func (s *Scope) LacksRole() bool { return s.activeUser && !s.anyRoleExists }
 
+// IsDeactivated reports whether the actor is a deactivated user.
+func (s *Scope) IsDeactivated() bool { return !s.user.IsZero() && !s.activeUser }
+
 // Schema returns the part of the schema that is visible to the actor.
 func (s *Scope) Schema() *crm.Schema { return s.schema }
 
