@@ -5,6 +5,9 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
+// Removed reports whether the node knows that it was removed from the cluster.
+func (r *Replica) Removed() bool { return r.state.isRemoved() }
+
 // MarkRemoved records a removal that a master has reported outside a sync session. See [Replica.Ready].
 func (r *Replica) MarkRemoved() error { return r.handshaker.markRemoved() }
 

@@ -62,7 +62,7 @@ func (k *sealedKeys) Run(ctx context.Context) error {
 		if time.Since(checkedAt) >= resealCheckInterval {
 			checkedAt = time.Now()
 			k.RetryTPM()
-		} else if running && state == checked && !k.isRemoved() {
+		} else if running && state == checked && !k.node.replica.Removed() {
 			continue
 		}
 		checked = state
@@ -70,8 +70,6 @@ func (k *sealedKeys) Run(ctx context.Context) error {
 	}
 	return nil
 }
-
-func (k *sealedKeys) isRemoved() bool { return crm.CodeOf(k.node.replica.Ready()) == crm.CodeRemoved }
 
 // refresh is save for callers that continue after a failure, which becomes a problem of the node.
 func (k *sealedKeys) refresh(ctx context.Context) {
@@ -85,7 +83,7 @@ func (k *sealedKeys) save(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	n := k.node
-	if k.isRemoved() {
+	if n.replica.Removed() {
 		return k.Destroy()
 	}
 	if n.replica.Ready() != nil {

@@ -327,7 +327,7 @@ func (l *lease) Extend(code string, record func(auth.LeaseID, time.Time) error) 
 // Status implements fleet.Lease.
 func (l *lease) Status() *api.LeaseStatus {
 	s := l.status()
-	if !s.hasLease {
+	if !s.hasLease || l.replica.Removed() {
 		return nil
 	}
 	return &api.LeaseStatus{

@@ -89,6 +89,7 @@ func (n *Node) apiConfig() httpapi.Config {
 		Mirror:         n.mirror,
 	}
 	if n.replica != nil {
+		c.CheckMember = func() error { return checkMember(n.replica) }
 		c.Outbox, c.CheckUnlocked = n.outbox, func() error { return n.lease.checkAccess(auth.LeaseLocked) }
 		c.Fleet.Lease = n.lease
 		c.Unlocker = &n.sealedKeys

@@ -28,6 +28,7 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 			return err
 		}
 	}
+	n.problems.add(func() *api.NodeProblem { return removalProblem(n.replica) })
 	n.replica, err = replica.Open(replica.Config{
 		Business:   rule.Business{},
 		Dir:        n.settings.DataPath(),

@@ -3,6 +3,7 @@ package server_test
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/cookiejar"
@@ -331,5 +332,34 @@ func TestDeactivatedUser_IsToldWhy(t *testing.T) {
 			_, _, err := rui.Records().Page(s.Context(), "payment", client.Query{})
 			servertest.WantCode(s, err, crm.CodeUnauthorized)
 		})
+	})
+}
+
+func TestRemovedNode_ServesOnlyItsOperator(t *testing.T) {
+	inStaffedSite(t, func(s *staffedSite) {
+		ctx := s.Context()
+		servertest.PassTime(time.Minute) // the branch gets a lease
+		s.lisbon.Disconnect(s)
+		mia := s.signIn(s.lisbon, "mia", firstStaffPassword)
+		s.addLead(mia)
+		must(s.T, s.lisbon.Replica().MarkRemoved())
+
+		_, _, err := mia.Records().Page(ctx, "lead", client.Query{})
+		servertest.WantCode(s, err, crm.CodeRemoved)
+		s.wantSignIn("mia", firstStaffPassword, false, s.lisbon)
+		var status api.Status
+		must(s.T, mia.Diagnostics().Status(ctx, &status))
+		if status.Lease != nil || len(status.Problems) != 1 || status.Problems[0].Code != crm.CodeRemoved {
+			s.Errorf("got the lease %+v and the problems %+v", status.Lease, status.Problems)
+		}
+		resp, err := http.Get(s.lisbon.Client.BaseURL + "/signin")
+		must(s.T, err)
+		defer resp.Body.Close()
+		if page, err := io.ReadAll(resp.Body); !bytes.Contains(page, []byte(">Head office has removed this server")) {
+			s.Errorf("the sign-in page does not explain the removal: %s, %v", resp.Status, err)
+		}
+		if outbox, err := s.lisbon.Client.Diagnostics().Outbox(ctx); err != nil || len(outbox) == 0 {
+			s.Errorf("the operator got the outbox %v, %v", outbox, err)
+		}
 	})
 }

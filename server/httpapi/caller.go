@@ -46,8 +46,8 @@ func (s *Server) authorize(rt *route, r *http.Request, extendSession bool) (c ca
 			return c, err
 		}
 	}
-	if !rt.has(whileLocked) && s.cfg.CheckUnlocked != nil {
-		if err := s.cfg.CheckUnlocked(); err != nil {
+	if !rt.has(whileLocked) {
+		if err := s.checkUnlocked(!access.NeedsAuthorization(c.Actor)); err != nil {
 			return c, err
 		}
 	}
@@ -82,6 +82,24 @@ func (s *Server) authorize(rt *route, r *http.Request, extendSession bool) (c ca
 		return c, c.RequireRecentSession(s.now())
 	}
 	return c, nil
+}
+
+// checkUnlocked returns an error if the node may not show records to a caller.
+func (s *Server) checkUnlocked(isOperator bool) error {
+	if err := s.checkMember(); err != nil && !isOperator {
+		return err
+	}
+	if s.cfg.CheckUnlocked == nil {
+		return nil
+	}
+	return s.cfg.CheckUnlocked()
+}
+
+func (s *Server) checkMember() error {
+	if s.cfg.CheckMember == nil {
+		return nil
+	}
+	return s.cfg.CheckMember()
 }
 
 // recheckAccess returns an error if the caller of a request in progress has lost access.

@@ -55,6 +55,9 @@ type Config struct {
 	// CheckUnlocked returns an error while reading records at this node is blocked. If it is nil, the node is
 	// never locked.
 	CheckUnlocked func() error
+	// CheckMember returns an error once the node knows that it was removed. It then signs nobody in, and is locked for
+	// everyone but its operator, who may need to recover unsent edits. It may be nil.
+	CheckMember func() error
 
 	// Operations on the node and its cluster.
 	Status          func(ctx context.Context) (api.Status, error)

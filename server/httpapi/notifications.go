@@ -23,10 +23,8 @@ func subscriptionRoutes() []route {
 
 // calendarFeed serves calendar programs, which cannot sign in. Its token is the only credential.
 func (s *Server) calendarFeed(x *exchange, r *http.Request) error {
-	if s.cfg.CheckUnlocked != nil {
-		if err := s.cfg.CheckUnlocked(); err != nil {
-			return err
-		}
+	if err := s.checkUnlocked(false); err != nil {
+		return err
 	}
 	feed, err := notifications.Calendar(x.ctx(), s.cfg.App, r.URL.Query().Get("token"))
 	if err != nil {

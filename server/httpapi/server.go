@@ -209,6 +209,8 @@ func (s *Server) serve(x *exchange) error {
 	var authErr error
 	if rt.allow != anyone {
 		sender, authErr = s.authorize(rt, r, true)
+	} else if rt.audit == app.AuditSignIn {
+		authErr = s.checkMember()
 	}
 	x.call.Actor, x.pendingMFA, x.demo = sender.Actor, sender.pendingMFA, sender.demo
 	if err := cmp.Or(s.limiter.admit(x), authErr); err != nil {

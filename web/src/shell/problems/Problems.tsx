@@ -9,6 +9,7 @@ import { NodeCertificate, WebCertificate } from "./Certificate";
 import { KeysLocked, KeysNotSaved } from "./Keys";
 import { LeaseBanner } from "./LeaseBanner";
 import { MailBanner } from "./MailBanner";
+import { Removed } from "./Removed";
 import { OtherCopyProblem, SecondCopyProblem } from "./SecondCopy";
 import { WrongClock } from "./WrongClock";
 
@@ -25,6 +26,7 @@ const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
     i18n.t(
       "This server cannot sync, because head office does not recognize it. Your work is kept. Ask head office to import the second copy.",
     ),
+  node_removed: Removed,
   second_copy_failed: SecondCopyProblem,
   second_copy_same_disk: SecondCopyProblem,
   second_copy_other: OtherCopyProblem,
