@@ -77,6 +77,13 @@ async function requestPasswordReset() {
   show(t("If {email} has a password at this site, we will email a link to reset it.", { email: email.value }));
 }
 
+// updateLockNotice removes the notice about locked keys if a manager's password has just unlocked them.
+async function updateLockNotice() {
+  if (!byId("locked")) return;
+  const page = new DOMParser().parseFromString(await (await fetch("/signin")).text(), "text/html");
+  if (!page.getElementById("locked")) byId("locked")?.remove();
+}
+
 function signin() {
   const form = byId("signin");
   const { invitation, setup, email } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
@@ -106,6 +113,7 @@ function signin() {
       if (e.code !== "second_factor_required") throw e;
       byId("code-row").hidden = false;
       form.code.focus();
+      await updateLockNotice();
     }
   }));
   byId("passkey").addEventListener("click", handler(async () => createSession(await getPasskey())));
