@@ -196,7 +196,7 @@ function fleetSummary(nodes: FleetNode[], currentNode: FleetNode, pending: numbe
       { site: currentNode.site, n: pending },
     );
   }
-  const unhealthyCount = nodes.filter((n) => healthOf(n, currentNode).color === "red").length;
+  const unhealthyCount = nodes.filter((n) => healthOf(n, currentNode).needsAttention).length;
   const unknownCount = nodes.filter((n) => n.reachability === "unknown").length;
   if (unhealthyCount === 0 && unknownCount > 0) {
     return i18n.t("{n, plural, one {The status of # node is unknown} other {The status of # nodes is unknown}}", {

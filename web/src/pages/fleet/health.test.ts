@@ -34,3 +34,8 @@ test.each<[string, FleetNode, FleetNode | undefined]>([
   ["yellow", node({}, { disk_free: 1000 }), undefined],
   ["yellow", node({}, { certificate_expires_at: "2026-03-12T00:00:00Z" }), undefined],
 ])("%s %#", (color, n, currentNode) => expect(healthOf(n, currentNode, now).color).toBe(color));
+
+test("a warning needs attention, but a catch-up does not", () => {
+  expect(healthOf(node({}, { problems: ["keys_locked"] })).needsAttention).toBe(true);
+  expect(healthOf(node({ sync: { state: "catching_up" } })).needsAttention).toBeFalsy();
+});

@@ -6,12 +6,25 @@ import { formatDate, formatDateTime } from "../../ui/format";
 interface Health {
   text: string;
   advice?: string; // suggested action
+  needsAttention?: boolean;
   color: "red" | "yellow" | "gray" | "green";
   sign: string; // a symbol that conveys the status without relying on color
 }
 
-const red = (text: string, advice?: string): Health => ({ text, advice, color: "red", sign: "!" });
-const yellow = (text: string, advice?: string): Health => ({ text, advice, color: "yellow", sign: "?" });
+const red = (text: string, advice?: string): Health => ({
+  text,
+  advice,
+  color: "red",
+  sign: "!",
+  needsAttention: true,
+});
+const yellow = (text: string, advice?: string): Health => ({
+  text,
+  advice,
+  color: "yellow",
+  sign: "?",
+  needsAttention: true,
+});
 const gray = (text: string, advice?: string): Health => ({ text, advice, color: "gray", sign: "–" });
 const catchingUp = (): Health => ({ text: syncLabel("catching_up"), color: "yellow", sign: "…" });
 
@@ -106,7 +119,11 @@ export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()
     );
   }
   if (health.diverged)
-    return yellow(i18n.t("Repairing records that differ from head office"), i18n.t("No action is needed."));
+    return {
+      ...catchingUp(),
+      text: i18n.t("Repairing records that differ from head office"),
+      advice: i18n.t("No action is needed."),
+    };
   if (health.disk_free !== undefined && health.disk_free < lowDiskBytes) {
     return yellow(i18n.t("Disk almost full"), i18n.t("Free up disk space, or this node will stop accepting changes."));
   }

@@ -44,7 +44,7 @@ export function WrongClock({ problem }: { problem: NodeProblem }) {
           {agreesWithDevice ? i18n.t("The server's clock is right") : i18n.t("Use this device's time")}
         </Button>
       )}
-{!isAdmin && !isBranch && (
+      {!isAdmin && !isBranch && (
         <Text size="sm">{i18n.t("If the clock is right, ask an administrator to confirm it here.")}</Text>
       )}
       {confirm.error && (
