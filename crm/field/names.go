@@ -202,6 +202,7 @@ const (
 	Image                = "image"
 	Import               = "import"
 	Imported             = "imported"
+	ImportedAt           = "imported_at"
 	ImportedTotal        = "imported_total"
 	IncludedFiles        = "included_files"
 	Industry             = "industry"

@@ -727,6 +727,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Start date", message: "Start date" });
   i18n.t({ id: "label/Started", message: "Started" });
   i18n.t({ id: "label/Status", message: "Status" });
+  i18n.t({ id: "label/Stolen", message: "Stolen" });
   i18n.t({ id: "label/Strengths", message: "Strengths" });
   i18n.t({ id: "label/Subject", message: "Subject" });
   i18n.t({ id: "label/Submissions per hour", message: "Submissions per hour" });
@@ -783,6 +784,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Valid from", message: "Valid from" });
   i18n.t({ id: "label/Valid until", message: "Valid until" });
   i18n.t({ id: "label/Vendor", message: "Vendor" });
+  i18n.t({ id: "label/Version", message: "Version" });
   i18n.t({ id: "label/Visible fields", message: "Visible fields" });
   i18n.t({ id: "label/Visible to customers", message: "Visible to customers" });
   i18n.t({ id: "label/Voting status", message: "Voting status" });
