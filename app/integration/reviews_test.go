@@ -415,7 +415,7 @@ func heldDocuments(t *testing.T, records []api.HeldRecords) string {
 
 const ropeDocuments = `INV-LISBON-000001 Quay "issued" 20.00
 ORD-LISBON-000001 Quay "confirmed" 20.00
-PAY-LISBON-000001 Quay  20.00`
+PAY-LISBON-000001 Quay  20`
 
 func TestReviewDecision_DismissalListsUnsavedDocuments(t *testing.T) {
 	runReviewTest(t, func(c *reviewTest) {

@@ -285,17 +285,16 @@ test("billing: record the payment of an overdue invoice", async ({ cluster, brow
   user.finish("record a payment", 4);
   expect(await cluster.list("sydney", "invoice", `id == "${id}"`)).toMatchObject([{ payment_status: "settled" }]);
 
-  const [paid] = await cluster.list("sydney", "invoice", `id == "${id}"`);
   await create(cluster, "invoice", {
-    account: paid?.account,
+    account,
     invoice_date: inDays(0),
     total: "50 AUD",
     status: "void",
   });
   await page.goto(`/app/invoice?filter=${encodeURIComponent('account.name == "Emu Electrics"')}`);
   await page.locator("tfoot").getByText("Excludes void or canceled: 1").waitFor();
-  expect(await page.locator("tfoot").innerText()).toContain("A$120.00");
-  expect(await page.getByRole("row", { name: "A$50.00" }).innerText()).not.toContain("Paid");
+  expect(await page.locator("tfoot").textContent()).toContain("A$120.00");
+  expect(await page.getByRole("row", { name: "A$50.00" }).textContent()).not.toContain("Paid");
 });
 
 test("sales: views, chips, totals, groups, the preview and the board agree with the records", async ({
