@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
@@ -189,12 +190,24 @@ func TestDisaster_BackupFollowsJoinAndImport(t *testing.T) {
 		d.hq.WantColumn(d, "invoice", "", "number", "INV-LISBON-000001")
 
 		servertest.PassTime(2 * time.Minute) // until the backup of the new timeline
-		d.branch = d.hq.Join(d, "lisbon", auth.RoleReplica)
-		d.chooseLatestBackup()
+		token, err := d.hq.Client.JoinTokens().Create(d.Context(), "lisbon", "replica", time.Hour)
+		must(d, err)
+		settings := servertest.Settings(d.T)
+		_, err = server.Join(d.Context(), settings, auth.RoleReplica, token.Token, servertest.Env())
+		must(d, err)
+		d.chooseLatestBackup() // from before the node's first session
+		d.disk = d.TempDir()
+		d.branch = servertest.Start(d.T, settings, withSecondCopy(d.disk))
+		servertest.Eventually(d, d.branch.Backend().Ready)
+		d.issueInvoice(d.branch)
+		d.branch.Disconnect(d)
 		d.loseHeadOffice()
+		d.confirmImport()
+		d.hq.WantCount(d, "invoice", "", 2)
+		d.branch.Reconnect(d)
 		d.issueInvoice(d.branch)
 		d.branch.Sync(d, d.hq)
-		d.hq.WantCount(d, "invoice", "", 2)
+		d.hq.WantCount(d, "invoice", "", 3)
 	})
 }
 
@@ -202,13 +215,16 @@ func TestDisaster_ImportsANodeThatTheBackupLacks(t *testing.T) {
 	for _, site := range []string{"lisbon", "porto"} {
 		t.Run(site, func(t *testing.T) {
 			runDisasterDrill(t, func(d *disasterDrill) {
-				addPorto := func(options ...servertest.Option) *servertest.Node { return d.hq.AddBranch(d, "porto", "iberia", options...) }
+				addPorto := func(options ...servertest.Option) *servertest.Node {
+					return d.hq.AddBranch(d, "porto", "iberia", options...)
+				}
 				d.backUp()
 				d.removeBranch()
 				if d.disk = d.TempDir(); site == "porto" {
 					d.branch = addPorto(withSecondCopy(d.disk))
 				} else {
 					d.branch = d.hq.Join(d, site, auth.RoleReplica, withSecondCopy(d.disk))
+					servertest.Eventually(d, d.branch.Backend().Ready)
 				}
 				d.issueInvoice(d.branch)
 				d.loseHeadOffice()

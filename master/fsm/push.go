@@ -18,7 +18,7 @@ func (f *FSM) push(e PushEntry) (ApplyResult, error) {
 	if err != nil {
 		return ApplyResult{}, err
 	}
-	if !known {
+	if n.Node = e.Node; !known && !e.Imported { // a restored backup can predate the admission
 		return refusalResult(crm.CodeForbidden, "push", e.Node, "the node has never been admitted"), nil
 	}
 	if err := f.tx.ExpireKeys(e.ReceivedMillis); err != nil {
