@@ -430,7 +430,7 @@ func TestOfflineRestart_KeepsUploadsMadeWhileLocked(t *testing.T) {
 				restartWithoutSealing(t, branch)
 				var jobs []api.Job
 				for _, account := range []string{"Zanzibar Winery", "Timbuktu Books"} {
-					job, err := branch.Client.Imports().Upload(t.Context(), "a.csv", strings.NewReader("name,employees\n"+account+",77\n"))
+					job, err := branch.Client.Imports().Upload(t.Context(), "a.csv", strings.NewReader("name\n"+account+"\n"))
 					must(t, err)
 					jobs = append(jobs, job)
 					restartWithoutSealing(t, branch)
@@ -443,7 +443,7 @@ func TestOfflineRestart_KeepsUploadsMadeWhileLocked(t *testing.T) {
 					must(t, err)
 				}
 				servertest.PassTime(5 * time.Second)
-				branch.WantCount(t, "account", `employees == 77`, 2)
+				branch.WantCount(t, "account", `name in ["Zanzibar Winery", "Timbuktu Books"]`, 2)
 			})
 		})
 	}

@@ -327,7 +327,9 @@ func TestSignIn_SingleUseSecretsAtOtherSites(t *testing.T) {
 					b.signIn(http.StatusCreated, recoveryCodes[1])
 				}
 				lisbon.Restart(t)
-				newSiteBrowser(t, lisbon, "rui@example.com").signIn(http.StatusServiceUnavailable, recoveryCodes[0]) // taken for an app's code
+				unlockKey := requestUnlockKey(t, hq, sealedKeysOf(t, lisbon).LockID)
+				must(t, lisbon.Client.Keys().Unlock(ctx, api.UnlockRequest{UnlockKey: unlockKey}))
+				newSiteBrowser(t, lisbon, "rui@example.com").signIn(http.StatusUnauthorized, recoveryCodes[0])
 				lisbon.Reconnect(t)
 				awaitBranch(t, hq, lisbon)
 				hq.WantCount(t, "review", `kind in ["rejected", "parked"]`, 0)

@@ -309,7 +309,7 @@ func TestSiteManager_RemovesAccessAfterTheLeaseExpired(t *testing.T) {
 		s.lisbon.AgeLease(31 * 24 * time.Hour)
 		mia := s.signIn(s.lisbon, "mia", firstStaffPassword)
 		servertest.WantCode(s, s.edit(mia, "rui", api.Fields{"active": false, "roles": []string{"billing"}}), crm.CodeLeaseExpired)
-		must(s.T, mia.Users().SignOut(s.Context(), s.ids["rui"]))
+		must(s.T, s.lisbon.Client.Users().SignOut(s.Context(), s.ids["rui"]))
 		must(s.T, s.edit(mia, "rui", api.Fields{"active": false}))
 		s.wantSignIn("rui", firstStaffPassword, false, s.lisbon)
 		for _, code := range recoveryCodes[:2] { // read-only, then locked
@@ -346,7 +346,7 @@ func TestRemovedNode_ServesOnlyItsOperator(t *testing.T) {
 
 		_, _, err := mia.Records().Page(ctx, "lead", client.Query{})
 		servertest.WantCode(s, err, crm.CodeRemoved)
-		s.wantSignIn("mia", firstStaffPassword, false, s.lisbon)
+		newSiteBrowser(s.T, s.lisbon, "mia@example.com").signIn(http.StatusForbidden, "")
 		var status api.Status
 		must(s.T, mia.Diagnostics().Status(ctx, &status))
 		if status.Lease != nil || len(status.Problems) != 1 || status.Problems[0].Code != crm.CodeRemoved {

@@ -59,10 +59,10 @@ func TestRoleLifecycle(t *testing.T) {
 		t.Errorf("filter by a field that is no longer hidden: exit %d\n%s", r.code, r.stderr)
 	}
 	mustRun(t, d, "user", "edit", "ana@example.com", "--active=false")
-	wantError("no such entity", "record", "list", "account")
+	wantError("this user is deactivated", "record", "list", "account")
 	mustRun(t, d, "role", "remove", "interns", "account")
 	mustRun(t, d, "user", "revoke", "ana@example.com")
-	wantError("unauthorized", "record", "list", "account")
+	wantError("auth/token_unknown", "record", "list", "account")
 }
 
 func TestUserEdit_ReassignsOpenWork(t *testing.T) {
