@@ -441,11 +441,11 @@ func TestWrongClock_UserGivesTheTime(t *testing.T) {
 		ana := &http.Client{Jar: jar}
 		const password = `"email":"ana@example.com","password":"gravel umbrella sonata"`
 		c.request(ana, "POST", url+"/session", "{"+password+"}")
-		var app struct{ Key auth.TOTP }
+		var app struct{ Secret auth.TOTP }
 		must(c, json.Unmarshal([]byte(c.request(ana, "POST", url+"/credentials/begin", `{"kind":"totp"}`)), &app))
-		c.request(ana, "POST", url+"/credentials", fmt.Sprintf(`{"kind":"totp","code":%q}`, app.Key.Code(c.truth.Now())))
+		c.request(ana, "POST", url+"/credentials", fmt.Sprintf(`{"kind":"totp","code":%q}`, app.Secret.Code(c.truth.Now())))
 		signsIn := func(at time.Time) bool {
-			body := fmt.Sprintf(`{%s,"code":%q,"device_time":%q}`, password, app.Key.Code(at), at.Format(time.RFC3339))
+			body := fmt.Sprintf(`{%s,"code":%q,"device_time":%q}`, password, app.Secret.Code(at), at.Format(time.RFC3339))
 			resp, err := ana.Post(url+"/session", "application/json", strings.NewReader(body))
 			must(c, err)
 			must(c, resp.Body.Close())
