@@ -210,9 +210,9 @@ func TestDecodeFrame_Refuses(t *testing.T) {
 		{"not UTF-8", "frozen.reason: text is not UTF-8", CodeFrame, []byte{10, 1, 0xff}},
 		{"bool", "heartbeat.reply: 2 is neither 0 nor 1", CodeFrame, []byte{11, 1, 0, 0, 0, 0, 2}},
 		{"ask kind", "ask.what: 4 is not in the range 1 to 3", CodeFrame, []byte{17, 1, 4}},
-		{"count", "push.mutations: count 2 is more than 35 bytes can hold", CodeFrame, append([]byte{3, 1, 0, 2}, make([]byte, 35)...)},
-		{"huge count", "push.mutations: 1048576 exceeds the maximum of", CodeFrame, []byte{3, 1, 0, 0x80, 0x80, 0x40}},
-		{"short mutation", "push.mutations[0].encoding: 1 bytes is below the minimum of 33", CodeFrame, append([]byte{3, 1, 0, 1, 1}, make([]byte, 40)...)},
+		{"count", "push.mutations: count 2 is more than 35 bytes can hold", CodeFrame, append([]byte{3, 1, 0, 0, 2}, make([]byte, 35)...)},
+		{"huge count", "push.mutations: 1048576 exceeds the maximum of", CodeFrame, []byte{3, 1, 0, 0, 0x80, 0x80, 0x40}},
+		{"short mutation", "push.mutations[0].encoding: 1 bytes is below the minimum of 33", CodeFrame, append([]byte{3, 1, 0, 0, 1, 1}, make([]byte, 40)...)},
 		{"outcome", "batch.outcomes[0].outcome: damaged encoding", CodeFrame, append([]byte{5, 1, 0, 9, 1, 0, 0, 1}, make([]byte, 6)...)},
 	}
 	for _, tt := range tests {
