@@ -238,8 +238,11 @@ func TestReviews_UnreadEditStaysInItsTerritories(t *testing.T) {
 	for _, dismissed := range []bool{true, false} { // the edit is in a dispute, or depends on a rejected edit
 		servertest.InVirtualTime(t, func(t *testing.T) {
 			hq, _ := servertest.NewPair(t)
-			pusher := hq.AddPusher(t, "lisbon")
-			_, err := hq.Client.Territories().Add(t.Context(), "north", "North", 0)
+			site := api.NewSite{Name: "porto", Territories: []string{"iberia"}, SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")}}
+			_, err := hq.Client.Sites().Add(t.Context(), site, 0)
+			must(t, err)
+			pusher := hq.AddPusher(t, "porto")
+			_, err = hq.Client.Territories().Add(t.Context(), "north", "North", 0)
 			must(t, err)
 			hq.Create(t, "user", api.Fields{"name": "Ivo", "email": "ivo@example.com", "roles": []string{"admin"}, "active": !dismissed})
 			own, foreign := crm.HashID([32]byte{1}), crm.HashID([32]byte{2})
