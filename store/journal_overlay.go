@@ -164,7 +164,7 @@ func (tx *JournalTx) hasOverlayForEntity(e crm.EntityID) bool {
 		return tx.HasOverlay()
 	}
 	key := entityKey(e)
-	k, _ := tx.topBucket(bucketOverlay).Seek(key)
+	k, _ := tx.topBucket(bucketOverlay).Seek(key, prefixEnd(key))
 	return bytes.HasPrefix(k, key)
 }
 

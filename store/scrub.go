@@ -245,7 +245,7 @@ func digestPosition(t crm.TerritoryID, digestBucket int) scrubPosition {
 func (tx *Tx) firstTerritory(t crm.TerritoryID) (crm.TerritoryID, bool) {
 	var first []byte
 	for _, b := range []bucket{bucketFeed, bucketDigest} {
-		k, _ := tx.topBucket(b).Seek(appendTerritory(nil, t))
+		k, _ := tx.topBucket(b).Seek(appendTerritory(nil, t), nil)
 		if len(k) >= 4 && (first == nil || bytes.Compare(k[:4], first) < 0) {
 			first = k[:4]
 		}

@@ -39,7 +39,7 @@ type StagedItem struct{ Key, Item []byte }
 
 // HasStaged reports whether the key of any staged item begins with prefix.
 func (tx *Tx) HasStaged(prefix []byte) bool {
-	key, _ := tx.topBucket(bucketStage).Seek(prefix)
+	key, _ := tx.topBucket(bucketStage).Seek(prefix, prefixEnd(prefix))
 	return key != nil && bytes.HasPrefix(key, prefix)
 }
 

@@ -87,12 +87,14 @@ func (t *Table) lookup(layers [2]*itemTree, key []byte) (value []byte, ok bool) 
 	return nil, false
 }
 
-// Seek returns the first key >= key and its value.
-func (t *Table) Seek(key []byte) (k, v []byte) {
+// Seek returns the first key >= key and its value. Keys from end on may be missed; see [StopAt].
+func (t *Table) Seek(key, end []byte) (k, v []byte) {
 	if t.layers() == [2]*itemTree{} {
 		return t.seekBolt(key)
 	}
-	return t.Cursor().Seek(key)
+	c := t.Cursor()
+	StopAt(c, end)
+	return c.Seek(key)
 }
 
 func (t *Table) seekBolt(key []byte) (k, v []byte) {

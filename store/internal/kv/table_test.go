@@ -24,7 +24,7 @@ func TestTable_NestedBuckets(t *testing.T) {
 				got := ""
 				must(t, update(f, func(tx *Tx) error {
 					err := tx.Table(top).ForEachBucket(func(name []byte) error {
-						k, v := tx.Table(top).Bucket(name).Seek([]byte("0"))
+						k, v := tx.Table(top).Bucket(name).Seek([]byte("0"), nil)
 						got += fmt.Sprintf("%s/%s=%s ", name, k, v)
 						return nil
 					})
