@@ -143,12 +143,14 @@ func (o *outflow) dueBatch(now time.Time) (*syncproto.Batch, error) {
 
 // endOfPause returns when the next batch may start, or zero if it need not wait.
 func (o *outflow) endOfPause(tx *store.Tx, now time.Time) (time.Time, error) {
-	if o.catchingUp() || o.pacer.pause(o.feed.sentDecidedSeq) == 0 {
+	pause := o.pacer.pause(o.feed.sentDecidedSeq)
+	if o.catchingUp() || pause == 0 {
 		return time.Time{}, nil
 	}
 	n, _, err := tx.Node(o.feed.node)
-	end := o.lastSentAt.Add(o.pacer.pause(n.LastSeq))
-	if n.LastSeq <= o.feed.sentDecidedSeq || !now.Before(end) || now.Before(o.lastSentAt) {
+	end := o.lastSentAt.Add(pause)
+	isUploading := n.LastSeq > o.feed.sentDecidedSeq && o.pacer.pause(n.LastSeq) > 0
+	if !isUploading || !now.Before(end) || now.Before(o.lastSentAt) {
 		return time.Time{}, err
 	}
 	return end, err

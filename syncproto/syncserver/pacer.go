@@ -33,7 +33,7 @@ func (p *pacer) recordPush(push *syncproto.Push, ops int) {
 	}
 }
 
-// pause returns the time between batches once the edits up to decided have arrived: pausePerOp for each remaining op,
+// pause returns the time after a batch that confirms the edits up to decided: pausePerOp for each remaining op,
 // up to maxPause. It is 0 unless more than minPacedOps remain.
 func (p *pacer) pause(decided crm.Seq) time.Duration {
 	p.mu.Lock()

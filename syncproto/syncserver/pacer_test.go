@@ -3,12 +3,13 @@ package syncserver_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// Each final batch can make a replica decide its pending edits again. Their total must stay below the backlog's size.
+// Each final batch can make a replica decide its pending edits again. A fast upload needs none until its end.
 func TestSessionMachine_PacesBatchesDuringAnUpload(t *testing.T) {
 	for name, c := range map[string]struct {
 		edits, ops int
@@ -41,17 +42,17 @@ func TestSessionMachine_PacesBatchesDuringAnUpload(t *testing.T) {
 				}
 				return []syncproto.Frame{f}
 			}
-			w.pumpWithSlowPushes()
-			w.checkConverged() // no time has passed, so the end of the upload has ended the pause
-			if leftPending >= c.edits {
-				t.Errorf("the batches left a total of %d edits pending, want fewer than %d", leftPending, c.edits)
+			w.pumpWithSlowPushes(time.Duration(c.ops) * 900 * time.Microsecond)
+			w.checkConverged() // the end of the upload ends the pause
+			if leftPending*c.ops > 200 {
+				t.Errorf("the batches left a total of %d edits pending, want at most 200 ops", leftPending)
 			}
 		})
 	}
 }
 
 // pumpWithSlowPushes is like pump, but delivers a push only when no other frame is due.
-func (w *fixture) pumpWithSlowPushes() {
+func (w *fixture) pumpWithSlowPushes(timePerEdit time.Duration) {
 	var pushes []syncproto.Frame
 	for {
 		frames, err := w.replicaSession.Poll()
@@ -71,6 +72,7 @@ func (w *fixture) pumpWithSlowPushes() {
 		if len(pushes) == 0 {
 			return
 		}
+		w.clock = w.clock.Add(time.Duration(len(pushes[0].(*syncproto.Push).Mutations)) * timePerEdit)
 		w.must(w.sendToMaster(pushes[0]))
 		pushes = pushes[1:]
 	}
