@@ -1,6 +1,8 @@
 package bulk_test
 
 import (
+	"crypto/rand"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -184,7 +187,6 @@ func TestUndo_KeepsARecordWithAnotherUsersFile(t *testing.T) {
 func TestUndo_KeepsARecordWithAHiddenChange(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, since := servertest.NewMaster(t), time.Now().Add(-time.Hour)
-		hq.Create(t, "role", api.Fields{"name": "intern"})
 		hq.Create(t, "permission", api.Fields{"role": "intern", "entity": "*", "read": "all", "create": "all", "edit": "all"})
 		hq.Create(t, "permission", api.Fields{"role": "intern", "entity": "lead",
 			"read": "all", "create": "all", "edit": "all", "delete": "all", "hidden": []string{"description"}})
@@ -200,10 +202,14 @@ func TestUndo_ChangesOfARevokedAPIKey(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, since := servertest.NewMaster(t), time.Now().Add(-time.Hour)
 		lead := hq.Create(t, "lead", api.Fields{"last_name": "Right"})
-		key := hq.Create(t, "service_account", api.Fields{"name": "webshop", "roles": []string{"admin"}})
-		token, err := hq.Client.Users().CreateToken(t.Context(), "service_account", key)
+		token, err := auth.NewBearer(rand.Reader)
 		must(t, err)
-		shop := author{t, &client.Client{BaseURL: hq.Client.BaseURL, HTTP: hq.Client.HTTP, Token: token.Token}}
+		hash := auth.HashBearer(token)
+		key := hq.Create(t, "service_account", api.Fields{
+			"name": "webshop", "roles": []string{"admin"}, "token_hash": hex.EncodeToString(hash[:]),
+			"started": time.Now(), "until": time.Now().AddDate(0, 1, 0),
+		})
+		shop := author{t, &client.Client{BaseURL: hq.Client.BaseURL, HTTP: hq.Client.HTTP, Token: token}}
 		shop.patch("lead", lead, api.Fields{"last_name": "Wrong"})
 		shop.create("lead", api.Fields{"last_name": "Unwanted"})
 		author{t, hq.Client}.remove("service_account", key)

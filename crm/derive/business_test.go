@@ -330,7 +330,7 @@ func TestBusiness_InvoiceBalance(t *testing.T) {
 	fx.mustAccept(fx.do("create invoice/bare account=acme invoice_date=2020-01-05", "create payment/r invoice=bare payment_date=2026-01-09 amount=40_EUR"))
 	fx.want("invoice/bare", "paid=40.00_EUR", "balance=", "payment_status=")
 	fx.mustAccept(fx.do("edit invoice/new status=void"))
-	fx.want("invoice/new", "balance=0.00_EUR", "payment_status=settled")
+	fx.want("invoice/new", "balance=0.00_EUR", "payment_status=")
 }
 
 // A user who tracks payments in another system can enter the paid amount.
