@@ -36,7 +36,11 @@ export function UndoPreview({ request }: { request: PostBody<"/mass-updates"> })
           {i18n.t("{n, plural, one {# record was} other {# records were}} reverted.", { n: undo.data.changed })}
         </Alert>
       )}
-      {matched === 0 && <Text role="status">{i18n.t("There is nothing to undo for “{name}”. Check the name and the period.", { name: request.by })}</Text>}
+      {matched === 0 && (
+        <Text role="status">
+          {i18n.t("There is nothing to undo for “{name}”. Check the name and the period.", { name: request.by })}
+        </Text>
+      )}
       {matched > 0 && !undo.data && (
         <Group>
           <Button color="red" loading={undo.isPending} onClick={() => undo.mutate()}>
