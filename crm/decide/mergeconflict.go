@@ -14,7 +14,7 @@ func (mg *merger) reportMergeConflicts(e *crm.Entity, source, before, survivor *
 	for _, f := range e.Fields {
 		theirs, ours := source.Cell(f.ID), before.Cell(f.ID)
 		differs := theirs != nil && ours != nil && !theirs.Value.Equal(ours.Value)
-		if !differs || f.ReadOnly || f.Immutable || f.Kind == crm.Choices || f.ConflictPolicy() == crm.Counter {
+		if !differs || !canConflict(f) {
 			continue
 		}
 		sawTheirs, err := mg.nodeHadValue(source, theirs.Stamp)
@@ -45,6 +45,28 @@ func (mg *merger) reportMergeConflicts(e *crm.Entity, source, before, survivor *
 		}
 	}
 	return nil
+}
+
+// canConflict reports whether two edits of f can conflict. Sets and counters combine their edits.
+func canConflict(f *crm.Field) bool {
+	return !f.ReadOnly && !f.Immutable && f.Kind != crm.Choices && f.ConflictPolicy() != crm.Counter
+}
+
+// keepUnseenStamps handles the values that both records have. If the author had seen only the survivor's, the value
+// takes the stamp of source, so that the author's next edit conflicts with the edit that they had not seen.
+func (mg *merger) keepUnseenStamps(e *crm.Entity, source, survivor *crm.Record) {
+	for _, f := range e.Fields {
+		theirs, ours := source.Cell(f.ID), survivor.Cell(f.ID)
+		isEqual := theirs != nil && ours != nil && theirs.Value.Equal(ours.Value)
+		if !isEqual || !canConflict(f) || mg.setsExplicitly(survivor, f) {
+			continue
+		}
+		if mg.nodeHad(ours.Stamp) && !mg.nodeHad(theirs.Stamp) {
+			c := *theirs
+			c.Stamp.Rev = mg.env.Rev
+			survivor.SetCell(c)
+		}
+	}
 }
 
 // isNewerThanVersion reports whether the value stamped s is newer than the version of r that the author merged,

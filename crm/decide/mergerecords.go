@@ -34,6 +34,7 @@ func (mg *merger) mergeRecords(e *crm.Entity, source *crm.Record, survivorID crm
 		return err
 	}
 	if !mg.autoMerged { // an automatic merge has a review item of its own
+		mg.keepUnseenStamps(e, source, survivor)
 		if err := mg.reportMergeConflicts(e, source, before, survivor); err != nil {
 			return err
 		}
