@@ -16,5 +16,5 @@
 // A file has one writer and any number of readers. Close, Replace, Compact and Rewrite wait for open transactions
 // and block new ones, so a transaction must never wait for a second one on the same file.
 //
-// Lock order: File.nextMu, File.writerMu, File.swapMu, then bbolt's locks.
+// Lock order: File.writerMu, File.swapMu, then bbolt's locks.
 package kv

@@ -46,8 +46,8 @@ type File struct {
 
 	wal *wal // nil if commits go straight to bbolt
 
-	nextMu   sync.Mutex   // held while waiting to begin a writable transaction, so that a writer cannot go twice in a row meanwhile
-	writerMu sync.Mutex   // held by the writable transaction, and while the file is replaced
+	waiting  atomic.Int32 // the writable transactions that wait to begin
+	writerMu fairMutex    // held by the writable transaction, and while the file is replaced
 	writeErr error        // non-nil while writes are rejected; protected by writerMu
 	swapMu   sync.RWMutex // read-locked by each transaction, write-locked to replace or close the bolt field
 	bolt     *bolt.DB     // nil once closed
@@ -64,7 +64,7 @@ func Open(path string, format Format, o Options) (*File, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	f := &File{path: path, format: format, opts: o}
+	f := &File{path: path, format: format, opts: o, writerMu: make(fairMutex, 1)}
 	existed := true
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) && !o.ReadOnly {
 		if err := o.Disk.runWithHooks(DiskCreate, path, f.create); err != nil {
@@ -212,3 +212,10 @@ func (f *File) verify(path string) error {
 
 // Path returns the path of the file.
 func (f *File) Path() string { return f.path }
+
+// A fairMutex is granted in the order of arrival, so a writer cannot go twice in a row while another waits. Unlike
+// a sync.Mutex, it also lets virtual time advance in tests while its holder waits for a timer. Its capacity must be 1.
+type fairMutex chan struct{}
+
+func (m fairMutex) Lock()   { m <- struct{}{} }
+func (m fairMutex) Unlock() { <-m }

@@ -36,9 +36,9 @@ func (f *File) Begin(writable bool) (*Tx, error) {
 	t := &Tx{f: f, writable: writable, topBuckets: make([]*Table, 0, 4)}
 	opened := false
 	if writable {
-		f.nextMu.Lock()
+		f.waiting.Add(1)
 		f.writerMu.Lock()
-		f.nextMu.Unlock()
+		f.waiting.Add(-1)
 		defer func() {
 			if !opened { // also if a Disk hook panics
 				f.writerMu.Unlock()
@@ -135,13 +135,7 @@ func (t *Tx) ID() int { return t.id }
 func (t *Tx) Size() int64 { return t.bolt.Size() }
 
 // BlocksAWriter reports whether another writable transaction is waiting for this one to end.
-func (t *Tx) BlocksAWriter() bool {
-	if !t.f.nextMu.TryLock() {
-		return true
-	}
-	t.f.nextMu.Unlock()
-	return false
-}
+func (t *Tx) BlocksAWriter() bool { return t.f.waiting.Load() > 0 }
 
 // Rollback ends the transaction without effect. After Commit it does nothing.
 func (t *Tx) Rollback() error {
