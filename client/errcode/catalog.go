@@ -266,7 +266,7 @@ var Catalog = []Group{
 			"Connect and mount the second disk."},
 		{"second_copy_other", 0, 0, "A replica's `backup.target` also holds a copy that the replica does not maintain.",
 			"Import that folder with `tradepost backup import`, and delete it after the next backup."},
-		{"node_unknown", 0, 0, "The masters do not recognize a replica, usually because it joined after a restored backup.",
+		{"node_unknown", 403, ExitDenied, "The masters do not recognize a replica, usually because it joined after a restored backup.",
 			"Import its second copy with `tradepost backup import`, and then join a new node."},
 		{"second_copy_imported", 0, 0, "An administrator imported edits of a node that had been removed.",
 			"If the node was stolen, check those edits."},
