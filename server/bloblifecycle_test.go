@@ -218,6 +218,7 @@ func TestBlobExpiry_FreesSpace(t *testing.T) {
 		hq.Stop()
 		<-time.After(crm.DeletedRetention)
 		hq = servertest.Start(t, hq.Settings)
+		hq.ConfirmClock(t)
 		<-time.After(time.Hour + time.Minute) // the leader empties the recycle bin hourly
 		must(t, hq.Blobs().Collect(t.Context()))
 		if got := hq.StoredBlobs(t); !slices.Equal(got, []blob.ID{kept.ID}) {

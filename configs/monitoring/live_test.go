@@ -68,13 +68,16 @@ func newLiveCluster(t *testing.T) *liveCluster {
 	l := new(liveCluster)
 	traces := httptest.NewServer(&l.collector)
 	t.Cleanup(traces.Close)
-	backups := t.TempDir()
+	backups, sameDisk := t.TempDir(), t.TempDir()
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
 	l.Cluster, err = demo.New(t.Context(), demo.Options{Cities: []string{"Madrid", "Warsaw"}, Dir: t.TempDir(), Configure: func(s *config.Settings) {
 		s.PublicMetrics, s.Traces = true, config.Traces{Endpoint: traces.URL, Sample: 1}
 		if filepath.Base(s.Dir) == "m1" {
 			s.Backup.Target, s.Backup.Recipients = backups, []string{key.Recipient().String()}
+		}
+		if strings.HasSuffix(s.Dir, "warsaw") { // so that one node reports a problem
+			s.Backup.Target = sameDisk
 		}
 	}}, config.Env{Logger: slog.New(slog.DiscardHandler)})
 	must(t, err)

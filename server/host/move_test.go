@@ -160,6 +160,9 @@ func TestMove_ReplicaSyncsAndRenewsItsCertificateWithoutTheHost(t *testing.T) {
 	h.skew.Add(int64(auth.NodeCertTTL * 3 / 4))
 	master, _ := runNode(t, own, later)
 	await(t, "the master to be ready", func() bool { return master.API().Ready() == nil })
+	if err := clientOf("http://"+own.Listen.HTTP, own.Dir).Diagnostics().ConfirmClock(ctx, h.now()); err != nil {
+		t.Fatal(err)
+	}
 	runNode(t, office, later)
 	await(t, "a new certificate", func() bool {
 		cert, err := auth.LoadNodeCert(office.Dir, must(auth.LoadCACert(office.Dir)))
