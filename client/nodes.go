@@ -75,14 +75,6 @@ func (n Nodes) RemoveReplica(ctx context.Context, id crm.NodeID, w Wait) (EditRe
 	return n.c.edit(ctx, q)
 }
 
-// ReportStolen removes a replica unless it is removed already, and stops what was set up there: scheduled reports,
-// calendar links, mailboxes, campaigns and queued email. It is idempotent. Call [Keys.Rotate] afterward.
-func (n Nodes) ReportStolen(ctx context.Context, id crm.NodeID) error {
-	q := request{method: "POST", path: path("nodes", fmt.Sprint(id), "remove"), query: url.Values{"stolen": {"true"}}}
-	_, err := n.c.edit(ctx, q)
-	return err
-}
-
 // Holdings summarizes the data on a replica's disk.
 func (n Nodes) Holdings(ctx context.Context, id crm.NodeID) (api.NodeHoldings, error) {
 	q := request{method: "GET", path: path("nodes", strconv.FormatUint(uint64(id), 10), "holdings")}

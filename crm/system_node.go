@@ -25,7 +25,6 @@ const (
 	NodeProtocol  FieldID = 27 // newest protocol version that it supports; empty: not reported yet
 
 	NodeEnrollment FieldID = 210 // JSON: its latest request to replace an expired certificate
-	NodeStolen     FieldID = 260 // of a removed replica: what was set up there must not run
 	NodeImportedAt FieldID = 275 // when its second copy was last imported
 )
 
@@ -44,7 +43,7 @@ func nodeEntity() *Entity {
 			newField(NodeAuditHead, "audit_head", "Audit log tree head", Text),
 			newField(NodeLease, "lease", "Lease", Text),
 			newField(NodeProtocol, "protocol", "Protocol", Integer)}, slices.Concat(serviceFields(), rolloutFields(),
-			[]*Field{newField(NodeEnrollment, "enrollment", "Enrollment", Text), newField(NodeStolen, "stolen", "Stolen", Bool),
+			[]*Field{newField(NodeEnrollment, "enrollment", "Enrollment", Text),
 				newField(NodeImportedAt, "imported_at", "Imported", Instant)})...)}
 }
 

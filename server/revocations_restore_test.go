@@ -84,7 +84,7 @@ func (s *staffedSite) accessOf(n *servertest.Node) map[string]bool {
 		"service_account": "name active roles token_hash until addresses",
 		"permission":      "role entity read edit hidden require_mfa",
 		"site":            "name territories signin_for delegated_roles",
-		"node":            "number status stolen",
+		"node":            "number status",
 		"contact":         "last_name portal",
 		"share":           "record",
 	} {
@@ -155,7 +155,7 @@ func TestRestore_KeepsEveryKindOfRevocation(t *testing.T) {
 		s.remove("share", share)
 		changeSite(api.SiteChange{Revoke: []string{"north"}})
 		must(s.T, s.delegate("sales"))
-		must(s.T, hq.Client.Nodes().ReportStolen(ctx, stolen.ID))
+		must(s.T, hq.Master().RemoveNode(ctx, "admin", stolen.ID))
 		s.lisbon.Sync(s, hq)
 		want := s.accessOf(hq)
 

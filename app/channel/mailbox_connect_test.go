@@ -198,12 +198,8 @@ func TestConnection_PasswordAtABranch(t *testing.T) {
 	servertest.WantNoLeaks(t, c.branch.Settings.Dir, c.mail.Password)
 
 	c.want("")(c.hq.Client.Nodes().RemoveReplica(ctx, c.branch.Identity().Node, 0))
-	if box, err := c.hq.Client.Mailboxes().Get(ctx, branchUser); err != nil || box.Connection.IMAP == "" {
-		t.Errorf("got %+v, %v, want the mailbox to stay connected", box.Connection, err)
-	}
-	must(t, c.hq.Client.Nodes().ReportStolen(ctx, c.branch.Identity().Node))
 	if box, err := c.hq.Client.Mailboxes().Get(ctx, branchUser); err != nil || box.Connection.IMAP != "" {
-		t.Errorf("got %+v, %v, want the servers of the stolen branch to be withheld", box.Connection, err)
+		t.Errorf("got %+v, %v, want the servers of the removed branch to be withheld", box.Connection, err)
 	}
 }
 

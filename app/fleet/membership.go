@@ -109,21 +109,15 @@ func RenameTerritory(ctx context.Context, c *app.Call, in RenameTerritoryInput) 
 	})
 }
 
-// Removal is the input of RemoveReplica.
-type Removal struct {
-	Node   crm.NodeID `path:"node" doc:"Node number"`
-	Stolen bool       `query:"stolen" doc:"Also stop what was set up at the node, such as scheduled reports. The node may be removed already"`
-}
-
-// RemoveReplica permanently removes a replica. The error has crm.CodeGuard if it was already removed and is not stolen,
-// or is a master. Masters must be removed through Raft, which protects the quorum.
-func RemoveReplica(ctx context.Context, c *app.Call, in Removal) (app.Written, error) {
+// RemoveReplica permanently removes a replica. The error has crm.CodeGuard if the node was already removed, or
+// is a master. Masters must be removed through Raft, which protects the quorum.
+func RemoveReplica(ctx context.Context, c *app.Call, in Node) (app.Written, error) {
 	return changeMembership(ctx, c, "node.remove", func(rd *app.Reader) ([]crm.Op, error) {
 		node, err := findNode(rd, in.Node)
 		switch {
 		case err != nil:
 			return nil, err
-		case node.Value(crm.NodeStatus).Str() == "removed" && !in.Stolen:
+		case node.Value(crm.NodeStatus).Str() == "removed":
 			return nil, &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprint(in.Node), Message: "the node was already removed"}
 		case node.Value(crm.NodeRole).Str() == "master" && c.Tenant:
 			return nil, c.RequireProvider()
@@ -131,14 +125,7 @@ func RemoveReplica(ctx context.Context, c *app.Call, in Removal) (app.Written, e
 			message := fmt.Sprintf("the node is a master; remove it with `tradepost operator raft remove-peer node-%d`", in.Node)
 			return nil, &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprint(in.Node), Message: message}
 		}
-		var cells []crm.Input
-		if removed := crm.ChoiceValue("removed"); !node.Value(crm.NodeStatus).Equal(removed) { // its stamp is the time of the removal
-			cells = append(cells, crm.Input{Field: crm.NodeStatus, Value: removed})
-		}
-		if in.Stolen {
-			cells = append(cells, crm.Input{Field: crm.NodeStolen, Value: crm.BoolValue(true)})
-		}
-		return []crm.Op{opOn(node, crm.OpPatch, cells...)}, nil
+		return []crm.Op{opOn(node, crm.OpPatch, crm.Input{Field: crm.NodeStatus, Value: crm.ChoiceValue("removed")})}, nil
 	})
 }
 

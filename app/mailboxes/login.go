@@ -95,14 +95,14 @@ func (box *Mailbox) login(ctx context.Context, a *app.App) (login mail.Login, er
 	return mail.Login{User: conn.User, AccessToken: token.AccessToken}, err
 }
 
-// CheckBranch refuses servers that were entered at a branch that was reported stolen.
+// CheckBranch refuses servers that were entered at a branch that has been removed, perhaps because it was stolen.
 func (box *Mailbox) CheckBranch(rd *store.Reader) error {
 	if box.Branch() == 0 {
 		return nil
 	}
 	_, err := access.LimitOf(rd, box.Branch())
 	if crm.CodeOf(err) == crm.CodeForbidden {
-		return disconnected("the mailbox's servers were entered at a node that was reported stolen")
+		return disconnected("the mailbox's servers were entered at a node that has been removed")
 	}
 	return err
 }

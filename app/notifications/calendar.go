@@ -96,7 +96,7 @@ func readCalendarLink(ctx context.Context, a *app.App, userID crm.RecordID) (lin
 		if ok, err := author.IsPlausible(rd); !ok {
 			return err
 		}
-		if _, err = access.LimitOf(rd, author.Node); crm.CodeOf(err) == crm.CodeForbidden { // its node was stolen
+		if _, err = access.LimitOf(rd, author.Node); crm.CodeOf(err) == crm.CodeForbidden { // its branch was removed
 			return nil
 		}
 		link.hash, link.author, link.created = hash, author, stamp.HLC.Time()

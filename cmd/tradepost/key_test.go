@@ -39,8 +39,6 @@ func TestNodeDecommission(t *testing.T) {
 	// The theft is discovered after the removal.
 	wantContains(t, mustRun(t, d, "node", "decommission", "2", "--stolen", "--yes"),
 		"certificate is no longer accepted", "lisbon", "iberia, nordic", "new password", "audit query --node")
-	mustRun(t, d, "node", "decommission", "2", "--stolen", "--yes")
-	d.WantCount(t, "node", "stolen == true", 1)
 	wantContains(t, mustRun(t, d, "node", "list"), "removed")
 	wantContains(t, mustRun(t, d, "operator", "key", "status"), "UTC  pending")
 }

@@ -71,15 +71,16 @@ type TerritoryLimit []crm.TerritoryID
 // Allows reports whether the territory is within the limit.
 func (l TerritoryLimit) Allows(t crm.TerritoryID) bool { return l == nil || slices.Contains(l, t) }
 
-// LimitOf returns the territories that a node's site holds now, or nil for a master, so that deferred work continues when
-// a node is replaced. v must not be restricted. The error has crm.CodeForbidden if the node is unknown or was stolen.
+// LimitOf returns the territories that a node holds now, or nil for a master. v must not be restricted. The
+// error has crm.CodeForbidden if the node is unknown or is a branch that was removed, perhaps because it was
+// stolen.
 func LimitOf(v crm.View, n crm.NodeID) (TerritoryLimit, error) {
 	node, err := nodeRecord(v, n)
 	switch {
 	case err != nil || isMaster(node):
 		return nil, err
-	case node == nil || node.Value(crm.NodeStolen).Bool():
-		const message = "this was set up at a node that is unknown or was reported stolen; review it and create it again"
+	case node == nil || node.Value(crm.NodeStatus).Str() == "removed":
+		const message = "this was set up at a node that is no longer in the cluster; review it and create it again"
 		return nil, &crm.Error{Code: crm.CodeForbidden, Item: fmt.Sprint("node ", n), Message: message}
 	}
 	return (&Scope{view: v, site: node.Value(crm.NodeSite).Str()}).heldTerritories()

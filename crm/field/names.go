@@ -437,7 +437,6 @@ const (
 	Status               = "status"
 	StayedSeconds        = "stayed_seconds"
 	Step                 = "step"
-	Stolen               = "stolen"
 	Strengths            = "strengths"
 	Subject              = "subject"
 	Subtotal             = "subtotal"

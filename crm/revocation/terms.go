@@ -45,11 +45,8 @@ var tracked = map[string]struct {
 		{field: field.RequireMFA, narrows: becomes(crm.BoolValue(true))},
 		{field: field.Hidden, denies: true}, {field: field.Fixed, denies: true},
 	}},
-	"site": {false, []rule{{field: field.Territories}, {field: field.SigninFor}, {field: field.DelegatedRoles}}},
-	"node": {false, []rule{
-		{field: field.Status, narrows: becomes(crm.ChoiceValue("removed"))},
-		{field: field.Stolen, narrows: becomes(crm.BoolValue(true))},
-	}},
+	"site":        {false, []rule{{field: field.Territories}, {field: field.SigninFor}, {field: field.DelegatedRoles}}},
+	"node":        {false, []rule{{field: field.Status, narrows: becomes(crm.ChoiceValue("removed"))}}},
 	"break_glass": {false, []rule{{field: field.Until, narrows: isEarlier}}},
 	"share":       {true, []rule{{field: field.Edit, narrows: turnsOff}}},
 	"contact":     {false, []rule{{field: field.Portal, narrows: turnsOff}}},

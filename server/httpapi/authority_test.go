@@ -100,8 +100,6 @@ func TestSchedule_LimitedToAuthoringBranch(t *testing.T) {
 			m.wantMailed("Near")
 			m.wantMailed("Near") // the master has now edited the schedule to record the run
 			m.editAt(testNodeID, "system", "patch", "node", m.branchRecord(), api.Fields{"status": "removed"})
-			m.wantMailed("Near")
-			m.editAt(testNodeID, "system", "patch", "node", m.branchRecord(), api.Fields{"stolen": true})
 			m.wantMailed()
 		})
 	}

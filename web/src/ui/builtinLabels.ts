@@ -727,7 +727,6 @@ export function builtinLabels() {
   i18n.t({ id: "label/Start date", message: "Start date" });
   i18n.t({ id: "label/Started", message: "Started" });
   i18n.t({ id: "label/Status", message: "Status" });
-  i18n.t({ id: "label/Stolen", message: "Stolen" });
   i18n.t({ id: "label/Strengths", message: "Strengths" });
   i18n.t({ id: "label/Subject", message: "Subject" });
   i18n.t({ id: "label/Submissions per hour", message: "Submissions per hour" });

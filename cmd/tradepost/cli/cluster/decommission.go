@@ -34,8 +34,7 @@ master has received, so removing it requires --force or --stolen.
 
 With --stolen, the command also rotates the field encryption keys that the replica had,
 and all values in its territories are re-encrypted. An attacker who extracted the old
-keys from the machine's memory cannot read values that are entered afterward. It also
-stops what was set up at the replica, such as scheduled reports, which otherwise continue.
+keys from the machine's memory cannot read values that are entered afterward.
 
 Run this command against a master.`,
 		Example: `  tradepost node decommission lisbon
@@ -66,15 +65,13 @@ Run this command against a master.`,
 		if err := c.Confirm("permanently remove node " + args[0]); err != nil {
 			return err
 		}
-		if !stolen {
+		if !alreadyRemoved {
 			if _, err := cl.Nodes().RemoveReplica(ctx, number, client.Wait(api.MaxWait)); err != nil {
 				return err
 			}
 			c.Note("%s", removalEffects)
-		} else {
-			if err := cl.Nodes().ReportStolen(ctx, number); err != nil {
-				return err
-			}
+		}
+		if stolen {
 			if _, err := cl.Keys().Rotate(ctx, number); err != nil {
 				return fmt.Errorf("the node was removed, but key rotation failed; run the command again: %w", err)
 			}
@@ -103,9 +100,6 @@ The keys of these territories were rotated. Values will be re-encrypted within a
   1. Have all users set a new password. The hashes on the disk can be cracked offline.
   2. Send this list to your data protection officer. A breach report may be due within 72 hours.
   3. Review the activity that preceded the theft: run tradepost audit query --node NUMBER on a master.
-  4. Create again the scheduled reports, calendar links, campaigns and queued email that were set up at
-     the node, and reconnect the mailboxes whose passwords were entered there. They have all stopped.
-  5. At the new node, create new personal API tokens, and invite the portal customers again.
 `)
 		}
 	})

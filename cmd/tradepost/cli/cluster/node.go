@@ -203,10 +203,9 @@ Run this command against the leader, which "tradepost status" shows.`,
 	return cmd
 }
 
-const removalEffects = `Scheduled reports, calendar links, mailboxes and campaigns that were set up at the node
-continue. If it was stolen, stop them with "tradepost node decommission NODE --stolen".
-Personal API tokens and portal passwords were only on its disk. At the new node, create
-new tokens. Portal customers request a sign-in link there, or need a new invitation.`
+const removalEffects = `Removal stops the scheduled reports, calendar links, campaigns, queued email and mailbox
+servers that were set up at the node. Its API tokens and portal passwords do not carry over
+to a new node. See docs/operations/second-copy.md.`
 
 func nodeRemove(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
