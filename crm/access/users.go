@@ -25,7 +25,7 @@ func checkUserChanges(d *decide.Draft) error {
 		case e.ID:
 			allowed, err = u.branchMayChange(d, before, after)
 		case crm.EntityCredential:
-			allowed, err = u.branchMaySetCredential(d, after)
+			allowed, err = u.branchMaySetCredential(d, before, after)
 		}
 		if err != nil {
 			return err
@@ -97,8 +97,8 @@ func (u userEntity) grantsAccess(before, after *crm.Record) bool {
 	})
 }
 
-func (u userEntity) branchMaySetCredential(d *decide.Draft, credential *crm.Record) (bool, error) {
-	if credential.Deleted && crm.UsesRecoveryCode(d.Mutation().Intent, credential) {
+func (u userEntity) branchMaySetCredential(d *decide.Draft, before, credential *crm.Record) (bool, error) {
+	if before != nil && credential.Deleted && crm.UsesRecoveryCode(d.Mutation().Intent, before) {
 		return true, nil
 	}
 	id, _ := crm.ParseRecordID(credential.Value(crm.CredentialUser).Str()) // no user has the zero ID
