@@ -432,18 +432,20 @@ func TestWrongClock_ExpiredCertificateAsksForApproval(t *testing.T) {
 
 func TestWrongClock_UserGivesTheTime(t *testing.T) {
 	runClockTrial(t, func(c *clockTrial) {
-		ctx, branch, url := c.Context(), c.branch, c.hq.Client.BaseURL+"/api/v1"
-		must(c, c.hq.Client.Users().SetPassword(ctx, branch.AddSalesUser(c, c.hq, "ana@example.com"), "gravel umbrella sonata"))
+		ctx, branch, url := c.Context(), c.branch, c.branch.Client.BaseURL+"/api/v1"
+		addSiteUser(c.T, c.hq, "ana@example.com", "manager", "lisbon") // whose password unlocks the branch
 		branch.Sync(c, c.hq)
-		branch.Disconnect(c)
 		jar, err := cookiejar.New(nil)
 		must(c, err)
 		ana := &http.Client{Jar: jar}
-		const password = `"email":"ana@example.com","password":"gravel umbrella sonata"`
+		const password = `"email":"ana@example.com","password":"` + sitePassword + `"`
 		c.request(ana, "POST", url+"/session", "{"+password+"}")
 		var app struct{ Secret auth.TOTP }
 		must(c, json.Unmarshal([]byte(c.request(ana, "POST", url+"/credentials/begin", `{"kind":"totp"}`)), &app))
 		c.request(ana, "POST", url+"/credentials", fmt.Sprintf(`{"kind":"totp","code":%q}`, app.Secret.Code(c.truth.Now())))
+		branch.Sync(c, c.hq)
+		awaitSealed(c.T, branch, 1)
+		branch.Disconnect(c)
 		signsIn := func(at time.Time) bool {
 			body := fmt.Sprintf(`{%s,"code":%q,"device_time":%q}`, password, app.Secret.Code(at), at.Format(time.RFC3339))
 			resp, err := ana.Post(url+"/session", "application/json", strings.NewReader(body))
@@ -461,13 +463,24 @@ func TestWrongClock_UserGivesTheTime(t *testing.T) {
 			c.Error("a node with the right time accepts a code from another time")
 		}
 		for range 2 {
-			powerCut(c.hq, 14*time.Hour)
+			powerCut(branch, 14*time.Hour)
 			if signsIn(c.truth.Now().Add(-15*time.Hour)) || !signsIn(c.truth.Now()) {
 				c.Fatal("want only a code from after the estimate to be accepted")
 			}
 			c.request(ana, "GET", url+"/session", "")
 			signsIn(c.truth.Now().Add(time.Hour)) // the time can be moved only once
-			c.wantTrueTime(c.hq)
+			c.wantTrueTime(branch)
+		}
+
+		url = c.hq.Client.BaseURL + "/api/v1"
+		powerCut(c.hq, 14*time.Hour)
+		first := c.truth.Now()
+		if !signsIn(first) || !signsIn(first.Add(time.Hour)) || signsIn(first) {
+			c.Error("want each code to be accepted once")
+		}
+		c.request(ana, "GET", url+"/session", "")
+		if behind := first.Sub(c.hq.App().Now()); behind < 13*time.Hour {
+			c.Errorf("the master is %v behind, want its estimate unchanged", behind)
 		}
 
 		powerCut(branch, 20*24*time.Hour)

@@ -58,14 +58,15 @@ type Authenticator struct {
 	addressThrottle, accountThrottle, flowStartThrottle, resetThrottle auth.Throttle
 
 	mu sync.Mutex
-	// lastCounters prevents replay. It holds the last accepted TOTP time step or passkey signature count per
+	// lastCounters prevents replay. It holds the last accepted passkey signature count per
 	// credential (1 for a used recovery code).
 	lastCounters map[crm.RecordID]int64
+	usedSteps    map[crm.RecordID][]int64 // the latest accepted TOTP time steps per credential
 }
 
 // New returns an Authenticator.
 func New(cfg Config) *Authenticator {
-	a := &Authenticator{cfg: cfg, lastCounters: map[crm.RecordID]int64{},
+	a := &Authenticator{cfg: cfg, lastCounters: map[crm.RecordID]int64{}, usedSteps: map[crm.RecordID][]int64{},
 		attempts:          meter.Counters("sign_ins_total", "Sign-in and reauthentication attempts.", "method", "outcome"),
 		addressThrottle:   auth.Throttle{Burst: 30, Every: 10 * time.Second},
 		accountThrottle:   auth.Throttle{Burst: 5, Every: 15 * time.Second},
@@ -293,7 +294,8 @@ func (a *Authenticator) advanceCounter(id crm.RecordID, counter int64) bool {
 }
 
 // checkTOTP is like [auth.TOTP.Check]. While the node estimates the time, it also tries the system clock, and deviceTime if
-// that is later than the estimate. A code that matches deviceTime moves the estimate there.
+// that is later than the estimate. A code that matches deviceTime moves a branch's estimate there. Only an admin
+// moves a master's, because it decides what retention deletes.
 func (a *Authenticator) checkTOTP(key auth.TOTP, code string, deviceTime time.Time) (step int64) {
 	if step = key.Check(code, a.cfg.Now()); step != 0 || a.cfg.Clock == nil {
 		return step
@@ -302,21 +304,23 @@ func (a *Authenticator) checkTOTP(key auth.TOTP, code string, deviceTime time.Ti
 	if step = key.Check(code, now.System); step != 0 || !now.Estimated() || deviceTime.Before(now.Time) {
 		return step
 	}
-	if step = key.Check(code, deviceTime); step != 0 {
+	if step = key.Check(code, deviceTime); step != 0 && a.cfg.Branch != "" {
 		a.cfg.Clock.Forward(deviceTime, false)
 	}
 	return step
 }
 
-// useTOTPStep is like advanceCounter, but a step that was used while the clock was far ahead does not block earlier ones.
+// useTOTPStep reports whether a time step is unused, and records it if so. A step also blocks those just before it.
+// It does not block all earlier ones, because the clock may have been far ahead.
 func (a *Authenticator) useTOTPStep(id crm.RecordID, step int64) bool {
-	const maxBlockedSteps = 10
+	const maxBlockedSteps, maxRemembered = 10, 1000
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if behind := a.lastCounters[id] - step; behind >= 0 && behind <= maxBlockedSteps {
+	used := a.usedSteps[id]
+	if slices.ContainsFunc(used, func(s int64) bool { return step <= s && s-step <= maxBlockedSteps }) {
 		return false
 	}
-	a.lastCounters[id] = step
+	a.usedSteps[id] = append(used[max(0, len(used)-maxRemembered):], step)
 	return true
 }
 

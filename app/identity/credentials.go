@@ -280,7 +280,7 @@ func (a *Authenticator) AddTOTP(ctx context.Context, user crm.RecordID, secret, 
 		return nil, err
 	}
 	a.flows.end(secret)
-	a.advanceCounter(id, step)
+	a.useTOTPStep(id, step)
 	return recoveryCodes, nil
 }
 
