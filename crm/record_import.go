@@ -12,11 +12,13 @@ const (
 	// stamp is that of the last migration edit. An op of a migration or an undo gives the time as FieldUpdatedAt.
 	FieldSourceTime FieldID = 12
 	// FieldSourceEdits lists the earlier migration edits whose values the record still has, as "node.seq" separated
-	// by spaces.
+	// by spaces. The list ends with heldMark if the last migration edit was applied from a review item.
 	FieldSourceEdits FieldID = 13
 	// FieldImportUndone has the stamp of the undo that deleted the record.
 	FieldImportUndone FieldID = 14
 )
+
+const heldMark = "held"
 
 // IsImportCell reports whether f is one of the system cells that imports leave. They hold no field's value.
 func IsImportCell(f FieldID) bool { return f >= FieldSourceTime && f <= FieldImportUndone }
@@ -33,6 +35,12 @@ func (r *Record) IsMigrated(s Stamp) bool {
 	return last.Stamp.Edit() == s.Edit() || slices.Contains(strings.Fields(r.Value(FieldSourceEdits).Str()), sourceEdit(s))
 }
 
+// MigrationWasHeld reports whether r's last migration edit was applied from a review item. Its actor is then the reviewer,
+// and not the user who imported the file.
+func (r *Record) MigrationWasHeld() bool {
+	return strings.HasSuffix(r.Value(FieldSourceEdits).Str(), heldMark)
+}
+
 func sourceEdit(s Stamp) string { return fmt.Sprintf("%d.%d", s.Node, s.Seq) }
 
 // ChangedAt returns the time of a cell's value: the source time if a migration set it, which may be Null, and otherwise
@@ -45,7 +53,8 @@ func (r *Record) ChangedAt(c *Cell) Value {
 }
 
 // MarkMigrated records that a migration made r's last edit, and sets the source time, which may be Null.
-func (r *Record) MarkMigrated(sourceTime Value) {
+// wasHeld is the result of [Record.MigrationWasHeld].
+func (r *Record) MarkMigrated(sourceTime Value, wasHeld bool) {
 	var earlier []string
 	for i := range r.Cells {
 		if c := &r.Cells[i]; !IsImportCell(c.Field) && c.Stamp.Edit() != r.Stamp.Edit() && r.IsMigrated(c.Stamp) {
@@ -53,6 +62,9 @@ func (r *Record) MarkMigrated(sourceTime Value) {
 		}
 	}
 	slices.Sort(earlier)
+	if wasHeld {
+		earlier = append(earlier, heldMark)
+	}
 	if list := strings.Join(slices.Compact(earlier), " "); list != r.Value(FieldSourceEdits).Str() {
 		r.SetCell(Cell{Field: FieldSourceEdits, Value: TextValue(list), Stamp: r.Stamp})
 	}

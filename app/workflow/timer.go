@@ -196,7 +196,7 @@ func (t *trigger) scan(p *program, j queue.Job) (queue.Result, error) {
 // migratedWhileDue reports whether r has not changed since a migration, and met a schedule's condition already then. The
 // other system has presumably acted on it. A workflow that was saved after the migration is meant for such records.
 func (t *trigger) migratedWhileDue(p *program, r *crm.Record) bool {
-	if !r.IsMigrated(r.Stamp) || t.Cell(crm.WorkflowVersion).Stamp.Rev > r.Stamp.Rev || !p.exempts(t.rd, r.Stamp.Actor, t.now) {
+	if !r.IsMigrated(r.Stamp) || t.Cell(crm.WorkflowVersion).Stamp.Rev > r.Stamp.Rev || !p.exempts(t.rd, r, r.Stamp.Actor, t.now) {
 		return false
 	}
 	holds, err := p.appliesTo(p.scope(t.rd, r, r.Stamp.HLC.Time()))

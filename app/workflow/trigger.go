@@ -215,17 +215,17 @@ func (p *program) movesTimer(rd *store.Reader, ev store.Event, now time.Time) bo
 }
 
 func (p *program) firesForPastDate(rd *store.Reader, r *crm.Record, ev store.Event, now time.Time) bool {
-	return !ev.Imported || p.Trigger.Imports && !(isMigration(r, ev) && p.exempts(rd, ev.Actor, now))
+	return !ev.Imported || p.Trigger.Imports && !(isMigration(r, ev) && p.exempts(rd, r, ev.Actor, now))
 }
 
-// exempts reports whether the workflow leaves out the actor's migrations. Anyone who may import can write such a file,
-// so only a user who is known to have full access avoids an approval.
-func (p *program) exempts(rd *store.Reader, actor string, now time.Time) bool {
+// exempts reports whether the workflow leaves out the actor's migration of r. Anyone who may import can write such a file,
+// so only a user who is known to have full access avoids an approval. A reviewer did not write the file.
+func (p *program) exempts(rd *store.Reader, r *crm.Record, actor string, now time.Time) bool {
 	if !p.hasApproval {
 		return true
 	}
 	scope, err := access.At(rd, actor, 0, now)
-	return scope == nil && err == nil
+	return scope == nil && err == nil && !r.MigrationWasHeld()
 }
 
 // isMigration reports whether an event is a change that a migration or a complete archive made to r, or has replaced.
@@ -291,7 +291,7 @@ func (p *program) firesOn(rd *store.Reader, ev store.Event, now time.Time) (bool
 	}
 	if ev.Imported {
 		r, err := rd.Record(ev.Record.Entity, ev.Record.ID)
-		if err != nil || isMigration(r, ev) && p.exempts(rd, ev.Actor, now) {
+		if err != nil || isMigration(r, ev) && p.exempts(rd, r, ev.Actor, now) {
 			return false, err
 		}
 	}

@@ -53,7 +53,7 @@ func markImport(d *decider) {
 			if !ok {
 				at = r.SourceTime()
 			}
-			r.MarkMigrated(at)
+			r.MarkMigrated(at, crm.IsApplyIntent(d.m.Intent))
 		case d.m.Intent == crm.IntentImportUndo && isRestorable(r) && was != nil && !was.Deleted:
 			d.put(r, crm.FieldImportUndone, crm.BoolValue(true))
 		}
