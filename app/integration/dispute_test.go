@@ -266,6 +266,117 @@ func TestReviews_UnreadEditStaysInItsTerritories(t *testing.T) {
 	}
 }
 
+func TestReviews_UnreadEditChoosesNoOtherTerritory(t *testing.T) {
+	for _, cause := range []string{"blocked", "work", "rejected", "deleted"} {
+		for _, territory := range []string{"north", "shared", "later", "iberia"} {
+			t.Run(cause+"/"+territory, func(t *testing.T) {
+				servertest.InVirtualTime(t, func(t *testing.T) { testUnreadMove(t, cause, territory) })
+			})
+		}
+	}
+}
+
+// testUnreadMove hides the move of an account between two harmless edits that are held for the cause.
+func testUnreadMove(t *testing.T, cause, territory string) {
+	hq, _ := servertest.NewPair(t)
+	site := api.NewSite{Name: "porto", Territories: []string{"iberia"}, SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")}}
+	_, err := hq.Client.Sites().Add(t.Context(), site, 0)
+	must(t, err)
+	pusher := hq.AddPusher(t, "porto")
+	_, err = hq.Client.Territories().Add(t.Context(), "north", "North", 0)
+	must(t, err)
+	hq.Create(t, "user", api.Fields{"name": "Ivo", "email": "ivo@example.com", "roles": []string{"admin"}, "active": cause != "work"})
+	schema, err := hq.Client.Schema().Get(t.Context())
+	must(t, err)
+	pusher.Schema = schema.Version
+	accounts, id := schema.Entity("account"), crm.HashID([32]byte{1})
+	edit := func(kind crm.OpKind, name, value string) crm.Request {
+		op := crm.Op{Kind: kind, Entity: accounts.ID, Record: id, Cells: []crm.Input{accounts.Input(name, crm.TextValue(value))}}
+		return crm.Request{Actor: "ivo@example.com", Ops: []crm.Op{op}}
+	}
+	rule := hq.Create(t, "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation",
+		"expression": `name != "blocked"`, "message": "no"})
+	first := edit(crm.OpCreate, "name", cause)
+	switch cause {
+	case "rejected":
+		first.Guards = []crm.Guard{{Kind: crm.GuardExists, Entity: accounts.ID, Record: id}}
+	case "deleted":
+		hq.Create(t, "account", api.Fields{"id": id.String(), "name": "Old", "territory": "iberia"})
+		must(t, hq.Client.Do(t.Context(), "DELETE", "/api/v1/account/"+id.String(), nil, nil))
+		first.Ops[0].Kind = crm.OpPatch
+	}
+	pusher.Push(t, first, edit(crm.OpPatch, "territory", territory), edit(crm.OpPatch, "description", "Last"))
+	_, err = hq.Client.Territories().Add(t.Context(), "later", "Later", 0)
+	must(t, err)
+	hq.Patch(t, "rule", rule, api.Fields{"active": false})
+	applyItemThatSets := func(name string) error {
+		page, err := hq.Client.Reviews().Page(t.Context(), client.ReviewQuery{})
+		must(t, err)
+		for _, item := range page.Items {
+			if slices.ContainsFunc(item.Ops, func(op crm.OpJSON) bool { return op.Fields[name] != nil }) {
+				return decideDispute(t, hq.Client, item, "apply")
+			}
+		}
+		return fmt.Errorf("no item sets %s: %+v", name, page.Items)
+	}
+	if err := applyItemThatSets("name"); cause == "rejected" && territory != "iberia" {
+		servertest.WantCode(t, err, crm.CodeForbidden)
+	} else {
+		must(t, err)
+	}
+	hq.WantColumn(t, "account", "", "territory", "iberia")
+	if territory != "iberia" {
+		must(t, applyItemThatSets("territory"))
+	}
+	hq.WantColumn(t, "account", `description == "Last"`, "territory", territory)
+	openDisputes(t, hq.Client, 0)
+}
+
+func TestReviews_UnreadEmailBecomesADraft(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		var rule, rival string
+		moved := c.account("Moved")
+		c.ok(c.hq.Client.Territories().Add(c.Context(), "east", "East", 0))
+		c.offline(func() {
+			blocked := c.manager.add(c.T, "account", api.Fields{"name": "Blocked"})
+			rejected := c.manager.add(c.T, "account", api.Fields{"name": "Rejected", "external_id": "A1"})
+			for _, id := range []string{moved, blocked, rejected} {
+				c.manager.add(c.T, "activity", api.Fields{"kind": "email", "at": "2026-12-01T09:00:00Z", "account": id,
+					"subject": "Offer", "recipients": "reis@example.com", "delivery": "queued"})
+			}
+			c.hq.Patch(c.T, "account", moved, api.Fields{"territory": "east"})
+			rival = c.hq.Create(c.T, "account", api.Fields{"name": "Bilge", "external_id": "A1"})
+			rule = c.hq.Create(c.T, "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation",
+				"expression": `name != "Blocked"`, "message": "no"})
+		})
+		c.hq.Patch(c.T, "rule", rule, api.Fields{"active": false})
+		c.hq.Patch(c.T, "account", rival, api.Fields{"external_id": "A2"})
+		for _, item := range openDisputes(c.T, c.hq.Client, 4) {
+			if item.DependsOn == "" {
+				must(c, decideDispute(c.T, c.hq.Client, item, "apply"))
+			}
+		}
+		c.hq.WantColumn(c.T, "activity", "", "delivery", "draft", "draft", "draft")
+	})
+}
+
+func TestReviews_HeldMigrationNeedsApproval(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		ivo := addColleague(c.T, c.hq, c.branch, "ivo", "manager")
+		c.hq.ApplyWorkflow(c.T, `{name: greet, entity: lead, trigger: {type: created, imports: true}, steps: [{type: wait, duration: 1d}]}`)
+		c.hq.ApplyWorkflow(c.T, `{name: ask, entity: lead, trigger: {type: created, imports: true},
+			steps: [{type: wait, duration: 1d}, {type: approval, to: ["role:manager"], subject: Accept}]}`)
+		c.offline(func() {
+			const rows = "Id,LastName,SystemModstamp\nL1,Lund,1990-01-01\n"
+			servertest.ImportAs(c.T, c.branch.Jobs(), "ivo@example.com", api.ImportSpec{Entity: "lead"}, rows)
+			c.hq.Patch(c.T, "user", ivo.id, api.Fields{"active": false})
+		})
+		item := openDisputes(c.T, c.hq.Client, 1)[0]
+		must(c, decideDispute(c.T, c.hq.Client, item, "apply"))
+		servertest.AwaitRuns(c.T, c.hq.Client, "lead", item.Record, "ask waiting wait")
+	})
+}
+
 func TestReviews_HeldImportIsApplied(t *testing.T) {
 	runReviewTest(t, func(c *reviewTest) {
 		var job api.Job

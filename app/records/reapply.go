@@ -143,7 +143,7 @@ func (r *reapplication) nextItem(rd *app.Reader, ed *app.Edit) error {
 		return err
 	}
 	ops, closing := ed.Ops[:len(ed.Ops)-1], []crm.Op{ed.Ops[len(ed.Ops)-1]}
-	if crm.DisputeKindOf(r.current) == crm.DisputeWork || r.inBulk {
+	if !r.isRead() {
 		keepAsDrafts(ops)
 	}
 	unscoped, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())

@@ -12,12 +12,16 @@ import (
 // The masters checked the records that existed when an entry joined its dispute, but a branch can also name an ID that
 // another site creates later, because imports derive IDs from keys.
 func (r *reapplication) checkTerritories(unscoped *store.Reader, ops []crm.Op) error {
-	entry := r.current
-	isRead := !r.isDispute && entry.ID == r.id
+	entry, isRead := r.current, r.isRead()
 	if r.checked == nil {
 		r.checked = map[crm.RecordRef]bool{}
 	}
 	for i := range ops {
+		if !isRead && !r.isDispute { // the masters keep such an op out of a dispute, so that it can be applied separately
+			if err := checkPlacedByAuthor(unscoped, entry, &ops[i]); err != nil {
+				return err
+			}
+		}
 		for _, ref := range decide.NamedRecords(unscoped.Schema(), &ops[i]) {
 			if r.checked[ref] {
 				continue
@@ -29,11 +33,14 @@ func (r *reapplication) checkTerritories(unscoped *store.Reader, ops []crm.Op) e
 			if err != nil {
 				return err
 			}
-			r.checked[ref] = true
+			r.checked[ref] = !isRead || ref == ops[i].Ref() // accepting a link does not accept edits of its target
 		}
 	}
 	return nil
 }
+
+// isRead reports whether the reviewer chose the current edit by itself.
+func (r *reapplication) isRead() bool { return !r.isDispute && !r.inBulk && r.current.ID == r.id }
 
 // isKnown reports whether rec is older than the current entry, or was created by applying its dispute.
 func (r *reapplication) isKnown(rec *crm.Record) bool {
@@ -46,10 +53,35 @@ func checkHeldByAuthor(unscoped *store.Reader, entry, rec *crm.Record) error {
 	if rec.Territory == entry.Territory || rec.Territory == crm.Shared {
 		return nil
 	}
-	held, err := access.LimitOf(unscoped, nodeOfEntry(entry))
-	if isRemoved := crm.CodeOf(err) == crm.CodeForbidden; !isRemoved && (err != nil || held.Allows(rec.Territory)) {
+	held, err := heldByAuthor(unscoped, entry)
+	if err != nil || held.Allows(rec.Territory) {
 		return err
 	}
+	return outsideTerritoriesError()
+}
+
+// checkPlacedByAuthor returns an error unless op passes [decide.PlacesWithin] for the node of the entry's edit.
+func checkPlacedByAuthor(unscoped *store.Reader, entry *crm.Record, op *crm.Op) error {
+	held, err := heldByAuthor(unscoped, entry)
+	if err != nil {
+		return err
+	}
+	if within, err := decide.PlacesWithin(unscoped, op, held.Allows); within || err != nil {
+		return err
+	}
+	return outsideTerritoriesError()
+}
+
+// heldByAuthor returns the territories of the node of the entry's edit. A removed node has only that of the entry.
+func heldByAuthor(unscoped *store.Reader, entry *crm.Record) (access.TerritoryLimit, error) {
+	held, err := access.LimitOf(unscoped, nodeOfEntry(entry))
+	if crm.CodeOf(err) == crm.CodeForbidden {
+		return access.TerritoryLimit{entry.Territory}, nil
+	}
+	return held, err
+}
+
+func outsideTerritoriesError() error {
 	const message = "an edit refers to a record outside the territories of its site; check that edit separately"
 	return &crm.Error{Code: crm.CodeForbidden, Message: message}
 }

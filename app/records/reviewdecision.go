@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/history"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -318,12 +319,12 @@ func (b *bulkDecision) chooseDeletion(q *reviewQueue, d *dispute, p *itemPlan) e
 		}
 		editors[q.sites[node]], ops = true, append(ops, held...)
 	}
-	needsOthers := slices.ContainsFunc(ops, func(op crm.OpJSON) bool { return op.Record != p.Record })
+	reachesFurther := slices.ContainsFunc(ops, func(op crm.OpJSON) bool { return op.Record != p.Record || op.Fields[field.Territory] != nil })
 	switch {
 	case deleter == b.site && !editors[b.site]:
 	case !editors[b.site]:
 		p.Reason = skipOtherSites
-	case deleter == b.site, len(editors) > 1, needsOthers, len(ops) == 0, len(ops) > maxClosingOps, ops[0].Op != crm.OpRestore.String():
+	case deleter == b.site, len(editors) > 1, reachesFurther, len(ops) == 0, len(ops) > maxClosingOps, ops[0].Op != crm.OpRestore.String():
 		p.Reason = skipIndividual
 	default:
 		var ed app.Edit

@@ -331,8 +331,11 @@ func (d *decider) editDeleted(i int, e *crm.Entity, r *crm.Record, op *crm.Op) e
 	d.setSubject(n, op)
 	d.completeReview(n, crm.CodeDeleted, msg, crm.Value{}, crm.Value{})
 	d.setField(n, crm.ReviewOps, opsValue(d.Schema(), append(restoreOps(d, chain), *op)))
-	d.joinDispute(n, crm.DisputeDeleted)
-	return nil
+	stays, err := staysInHeldTerritories(d, op, crm.RecordID{})
+	if stays {
+		d.joinDispute(n, crm.DisputeDeleted)
+	}
+	return err
 }
 
 // restoreOp returns the op that restores op's record. Its base version is empty, so it counts as having

@@ -77,28 +77,54 @@ func changesOnlyBusinessData(d *decider) bool {
 	})
 }
 
-// namesOnlyHeldRecords reports whether the author's site holds every stored record that the ops change or refer to.
-// The records of movedRoot, which may be zero, count as held unless an op moves or merges them.
+// namesOnlyHeldRecords reports whether every op passes staysInHeldTerritories.
 func namesOnlyHeldRecords(d *decider, movedRoot crm.RecordID) (bool, error) {
 	for i := range d.m.Ops {
-		op := &d.m.Ops[i]
-		e := d.Schema().EntityByID(op.Entity)
-		if e == nil {
-			return false, nil
-		}
-		row := e.Row(op.Draft())
-		moves := row.Has(field.Territory) || row.Has(e.Parent) || !op.MergeSurvivorID().IsZero()
-		for _, ref := range NamedRecords(d.Schema(), op) {
-			r, err := d.Record(ref.Entity, ref.ID)
-			if err != nil {
-				return false, err
-			}
-			if r != nil && !(&Draft{d}).Writable(r) && (movedRoot.IsZero() || r.Root != movedRoot || moves && ref == op.Ref()) {
-				return false, nil
-			}
+		if stays, err := staysInHeldTerritories(d, &d.m.Ops[i], movedRoot); !stays || err != nil {
+			return false, err
 		}
 	}
 	return true, nil
+}
+
+// staysInHeldTerritories reports whether the author's site holds every stored record that op changes or refers to, and the
+// territory that it sets. The records of movedRoot, which may be zero, count as held unless op moves or merges them.
+func staysInHeldTerritories(d *decider, op *crm.Op, movedRoot crm.RecordID) (bool, error) {
+	e := d.Schema().EntityByID(op.Entity)
+	if e == nil {
+		return false, nil
+	}
+	row := e.Row(op.Draft())
+	moves := row.Has(field.Territory) || row.Has(e.Parent) || !op.MergeSurvivorID().IsZero()
+	for _, ref := range NamedRecords(d.Schema(), op) {
+		r, err := d.Record(ref.Entity, ref.ID)
+		if err != nil {
+			return false, err
+		}
+		if r != nil && !(&Draft{d}).Writable(r) && (movedRoot.IsZero() || r.Root != movedRoot || moves && ref == op.Ref()) {
+			return false, nil
+		}
+	}
+	return PlacesWithin(d.View, op, func(t crm.TerritoryID) bool { return d.checkHeld(e, t) == nil })
+}
+
+// PlacesWithin reports whether op leaves its record's territory field alone, or sets it to a held territory. It reports
+// false for an unknown territory, and for a move into or out of the shared one, which changes what every branch receives.
+func PlacesWithin(v crm.View, op *crm.Op, isHeld func(crm.TerritoryID) bool) (bool, error) {
+	e := v.Schema().EntityByID(op.Entity)
+	code := e.Row(op.Draft()).Value(territoryField)
+	if code.IsNull() || e.Parent != "" || e.Home != crm.HomeRoot {
+		return true, nil
+	}
+	to, exists, err := v.TerritoryByCode(code.Str())
+	if !exists || err != nil {
+		return false, err
+	}
+	r, err := v.Record(op.Entity, op.Record)
+	if r != nil && r.Territory == crm.Shared {
+		return to == crm.Shared, err
+	}
+	return to != crm.Shared && isHeld(to), err
 }
 
 // NamedRecords returns the record that op changes, and those that it refers to by a link, a merge or text fields.

@@ -20,6 +20,7 @@ import (
 type Pusher struct {
 	ID       crm.NodeID
 	KnownRev crm.Rev // the latest revision that the authors had seen; 0: the master's current one
+	Schema   crm.Rev // the authors' schema version; 0: the master's current one
 
 	master  *Node
 	tls     *tls.Config
@@ -89,7 +90,7 @@ func (p *Pusher) encode(t testing.TB, req crm.Request) []byte {
 	head, err := p.master.Backend().Read(t.Context(), app.Local, func(rd *store.Reader) error {
 		lineage, err := rd.Lineage()
 		m = req.Mutation(p.ID, lineage)
-		m.Schema = rd.Schema().Version
+		m.Schema = cmp.Or(p.Schema, rd.Schema().Version)
 		return err
 	})
 	Must(t, err)
