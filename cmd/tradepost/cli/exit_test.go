@@ -68,7 +68,8 @@ func TestEveryCodeHasAnExitCode(t *testing.T) {
 	for _, dir := range []string{"app", "client/api", "server/httpapi"} {
 		maps.Copy(all, declaredCodes(t, "../../../"+dir, "crm.Code"))
 	}
-	delete(all, "CodeBreakGlass") // the code of an alert, never of an error
+	delete(all, "CodeBreakGlass")   // the code of an alert, never of an error
+	delete(all, "CodeCopySameDisk") // the code of a warning in the status
 	if len(all) < 25 {
 		t.Fatalf("found %d error codes, want at least 25", len(all))
 	}
