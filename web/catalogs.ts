@@ -7,9 +7,9 @@ import type { Plugin } from "vite";
 // The parts of the shell and of the list and record pages that load only when the user opens them.
 const onDemand = [
   /^src\/shell\/(guides|destinations|Palette|ShortcutsDialog|Help|Demo|ReauthDialog|PreferenceInputs|Telephony|NotificationList)/,
-  /^src\/shell\/problems\//,
+  /^src\/shell\/(problems\/|SyncDetails|syncProgress)/,
   /^src\/pages\/list\/(Mass|map\/)/,
-  /^src\/pages\/record\/(\w+Dialog|ConvertLead|History|Portal|NewDocument)/,
+  /^src\/pages\/record\/(\w+Dialog|ConvertLead|History|Portal|NewDocument|IssueWarnings)/,
   /^src\/ui\/(RichTextEditor|Dependents|filter\/segments|report\/)/,
 ];
 

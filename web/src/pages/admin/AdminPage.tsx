@@ -7,15 +7,17 @@ import { Icon } from "../../ui/Icon";
 import { PageHeader } from "../../ui/Panel";
 import { settingsGroups, settingsPagesFor } from "../../ui/settingsPages";
 import classes from "./admin.module.css";
+import { settingsDescriptions } from "./descriptions";
 
 // AdminPage is the Settings index. It links to every settings page that the user can open.
 export function AdminPage() {
+  const descriptions = settingsDescriptions();
   const { data: session } = useSession();
   const [query, setQuery] = useState("");
   const allowed = settingsPagesFor(session?.privileges);
   const terms = query.toLocaleLowerCase().split(/\s+/);
   const matches = allowed.filter((page) => {
-    const text = `${page.label} ${page.description}`.toLocaleLowerCase();
+    const text = `${page.label} ${descriptions[page.to]}`.toLocaleLowerCase();
     return terms.every((word) => text.includes(word));
   });
   return (
@@ -42,7 +44,7 @@ export function AdminPage() {
                     <Icon name={page.icon} size={22} />
                     <div>
                       <Text fw={600}>{page.label}</Text>
-                      <Text size="sm">{page.description}</Text>
+                      <Text size="sm">{descriptions[page.to]}</Text>
                     </div>
                   </Card>
                 ))}
