@@ -166,6 +166,8 @@ func (l *revocationLog) enforce(v revocation.Revocation, r *crm.Record) error {
 		l.report(r, "deactivated")
 	case e.Secret: // an integration
 		l.report(r, "disabled")
+	case f.Name == field.Roles && value.IsNull():
+		l.report(r, fmt.Sprintf("role %s removed, which leaves no role; assign one", v.Element))
 	case f.Kind == crm.Choices && v.Element != "":
 		l.report(r, fmt.Sprintf("%s changed (%s)", f.Label, v.Element))
 	default:
@@ -291,6 +293,7 @@ func (l *revocationLog) alert() {
 	}
 	slices.Sort(l.enforced)
 	message := "The restore brought back access that had been revoked since the backup, so it was revoked again. " +
-		strings.Join(slices.Compact(l.enforced), ". ") + ". A user who can no longer sign in needs a new invitation."
+		strings.Join(slices.Compact(l.enforced), ". ") + ". A user who can no longer sign in needs a new invitation. " +
+		"Roles, teams and other access that head office gave after the backup are not restored; give them again."
 	(&Draft{l.decider}).AlertAdmins(crm.CodeRevokedAgain, nil, message)
 }
