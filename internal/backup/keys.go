@@ -23,7 +23,9 @@ const (
 	keysFile = "keys.age"
 	// keysPollInterval is the interval between checks for changed keys, which need no I/O.
 	keysPollInterval = time.Second
-	maxKeysSize      = 1 << 30 // bytes
+	keysRetryDelay   = 3 * time.Second
+	keysOverdueAfter = 15 * time.Second // for an attempt that has not failed yet
+	maxKeysSize      = 1 << 30          // bytes
 )
 
 // A KeySource supplies what a restore needs in its newest version, however old the restored records are. Each backup
@@ -66,29 +68,51 @@ func (s *Scheduler) LacksKeys() bool {
 	return version != 0 && version != s.storedKeys.Load()
 }
 
-// watchKeys adds changed keys to the last backup until ctx ends, also while the next backup is being written. It then
-// signals changed, because a new recovery key or required revision makes a backup due.
-func (s *Scheduler) watchKeys(ctx context.Context, changed chan<- struct{}) {
+// KeysOverdue reports whether changed keys cannot be stored, because the target fails or does not respond.
+func (s *Scheduler) KeysOverdue() bool { return s.keysOverdue.Load() && s.LacksKeys() }
+
+// watchKeys adds changed keys to the last backup until ctx ends, independently of the backups and their retries. It
+// signals due if a backup is due after a change or an outage of the target.
+func (s *Scheduler) watchKeys(ctx context.Context, due chan<- struct{}) {
 	var checkedRev crm.Rev
+	var checkedVersion uint64
+	var failed bool
 	for delay := keysPollInterval; concurrency.Sleep(ctx, delay); {
-		required := s.cfg.RequiredRev()
-		if delay = keysPollInterval; !s.LacksKeys() && required == checkedRev || s.cfg.CheckReady() != nil {
+		delay = keysPollInterval
+		required, version := s.cfg.RequiredRev(), s.cfg.Keys.Version()
+		if !s.LacksKeys() && required == checkedRev && !failed || s.cfg.CheckReady() != nil {
 			continue
 		}
+		slow := time.AfterFunc(keysOverdueAfter, func() { s.keysOverdue.Store(true) })
 		schedule, err := s.Schedule(ctx)
 		if err == nil {
-			checkedRev, err = required, s.storeKeys(ctx, schedule.Last)
+			err = s.storeKeys(ctx, schedule.Last)
+		}
+		slow.Stop()
+		needsBackup := !s.canAddKeys(schedule.Last)
+		s.keysOverdue.Store(err != nil || needsBackup && schedule.Failure != nil)
+		if err != nil || needsBackup {
+			delay = keysRetryDelay
 		}
 		if err != nil {
-			delay = minRetryDelay
-			s.recordAttempt(ctx, err)
-		} else if !schedule.Next.After(s.cfg.Now()) {
+			if !failed { // once for each outage
+				s.recordAttempt(ctx, err)
+			}
+			failed = true
+			continue
+		}
+		if (failed || required != checkedRev || version != checkedVersion) && !schedule.Next.After(s.cfg.Now()) {
 			select {
-			case changed <- struct{}{}:
+			case due <- struct{}{}:
 			default:
 			}
 		}
+		checkedRev, checkedVersion, failed = required, version, false
 	}
+}
+
+func (s *Scheduler) canAddKeys(m backupset.Manifest) bool {
+	return m.Name != "" && m.Timeline == s.cfg.Timeline()
 }
 
 // storeKeys adds the current keys to a backup. If that is not of this timeline, a backup is due, which stores them.
@@ -98,16 +122,18 @@ func (s *Scheduler) storeKeys(ctx context.Context, m backupset.Manifest) error {
 	ctx, cancel := context.WithTimeout(ctx, pollInterval)
 	defer cancel()
 	version := s.cfg.Keys.Version()
-	if version != 0 && m.Name != "" && m.Timeline == s.cfg.Timeline() {
-		b, err := s.encryptKeys(s.recipients())
-		if err == nil {
-			err = s.target.wrapError("back up keys", s.target.objects.Put(ctx, m.Name+keysExt, bytes.NewReader(b), int64(len(b))))
-		}
-		if err != nil {
-			s.storedKeys.Store(0)
-			return err
-		}
+	if version == 0 || !s.canAddKeys(m) {
+		return nil
 	}
+	b, err := s.encryptKeys(s.recipients())
+	if err == nil {
+		err = s.target.wrapError("back up keys", s.target.objects.Put(ctx, m.Name+keysExt, bytes.NewReader(b), int64(len(b))))
+	}
+	if err != nil {
+		s.storedKeys.Store(0)
+		return err
+	}
+	s.keysOverdue.Store(false)
 	s.storedKeys.Store(version)
 	return nil
 }

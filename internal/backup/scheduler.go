@@ -59,6 +59,7 @@ type Scheduler struct {
 	lacksFiles  atomic.Bool
 	storingKeys chan struct{} // semaphore
 	storedKeys  atomic.Uint64 // their version
+	keysOverdue atomic.Bool
 
 	mu          sync.Mutex // protects lastFailure
 	lastFailure *backupset.Failure
