@@ -18,7 +18,7 @@ const followerBackupDelay = 10 * time.Minute
 
 // A backupWatch follows the changes that cannot wait for the next scheduled backup, because no branch may resend them.
 type backupWatch struct {
-	revocations      atomic.Uint64 // the revision of the last change to one
+	savedRev         atomic.Uint64 // the last change to a record that is stored with the keys
 	lastJoinOrImport atomic.Pointer[crm.Stamp]
 }
 
@@ -49,13 +49,13 @@ func (w *backupWatch) follow(ctx context.Context, m *master.Master) error {
 	if _, err := m.Read(ctx, app.Local, w.readNodes); err != nil {
 		return err
 	}
-	if _, err := m.Read(ctx, app.Local, w.readRevocations); err != nil {
+	if _, err := m.Read(ctx, app.Local, w.readSaved); err != nil {
 		return err
 	}
 	for c := range changes {
 		switch c.Entity {
-		case crm.EntityRevocation:
-			w.revocations.Store(uint64(c.Rev))
+		case crm.EntityRevocation, crm.EntityErasureSearch:
+			w.savedRev.Store(uint64(c.Rev))
 		case crm.EntityNode:
 			if _, err := m.Read(ctx, app.Local, w.readNodes); err != nil {
 				return err
@@ -65,15 +65,17 @@ func (w *backupWatch) follow(ctx context.Context, m *master.Master) error {
 	return nil
 }
 
-func (w *backupWatch) readRevocations(r *store.Reader) error {
+func (w *backupWatch) readSaved(r *store.Reader) error {
 	var last crm.Rev
-	for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityRevocation)) {
-		if err != nil {
-			return err
+	for _, e := range []crm.EntityID{crm.EntityRevocation, crm.EntityErasureSearch} {
+		for rec, err := range r.Scan(r.Schema().EntityByID(e)) {
+			if err != nil {
+				return err
+			}
+			last = max(last, rec.Stamp.Rev)
 		}
-		last = max(last, rec.Stamp.Rev)
 	}
-	w.revocations.Store(uint64(last))
+	w.savedRev.Store(uint64(last))
 	return nil
 }
 

@@ -264,3 +264,100 @@ func TestDisaster_ReportsSkippedNumbers(t *testing.T) {
 		d.hq.WantCount(d, "invoice", fmt.Sprintf(`number == "INV-%06d"`, last+1), 1)
 	})
 }
+
+func TestDisaster_RecoveryKeepsErasures(t *testing.T) {
+	for _, name := range []string{"in the backup", "after the backup", "renamed", "snapshot", "erased after the restore"} {
+		t.Run(name, func(t *testing.T) {
+			runDisasterDrill(t, func(d *disasterDrill) {
+				d.branch.Reconnect(d)
+				d.backUp()
+				snapshot := d.hq.SaveSnapshot(d)
+				ann := d.hq.Create(d, "contact", api.Fields{"first_name": "Ann", "last_name": "Berg", "account": d.account})
+				if name == "renamed" {
+					d.backUp()
+				}
+				d.hq.Patch(d, "contact", ann, api.Fields{"last_name": "Torvik", "email": "torvik@x.example"})
+				if name == "in the backup" || name == "erased after the restore" {
+					d.backUp()
+				}
+				d.hq.Patch(d, "account", d.account, api.Fields{"description": "Bill Ann Torvik at torvik@x.example"})
+				d.branch.Sync(d, d.hq)
+				d.branch.Disconnect(d)
+				switch name {
+				case "erased after the restore":
+					d.loseHeadOffice()
+					servertest.Eventually(d, d.hq.App().Ready)
+					d.erase(ann)
+				case "snapshot":
+					d.erase(ann)
+					servertest.PassTime(3 * time.Second)
+					(&staffedSite{T: d.T, hq: d.hq}).restore(snapshot)
+				default:
+					d.erase(ann)
+					d.loseHeadOffice()
+				}
+				d.branch.Reconnect(d)
+				servertest.PassTime(2 * time.Minute)
+				d.hq.WantCount(d, "erasure", "searching == true", 0)
+				list, err := d.hq.Client.Recovery().List(d.Context())
+				const want = "Bill (erased) at (erased)"
+				if err != nil || len(list.Items) != 1 || string(list.Items[0].Changes[0].Fields[0].Saved) != `"`+want+`"` {
+					d.Fatalf("got %+v, %v, want one item without the person", list, err)
+				}
+				_, err = d.hq.Client.Recovery().Confirm(d.Context(), api.RecoveryRequest{List: list.ID})
+				must(d, err)
+				d.wantErased(want)
+				d.branch.WantColumn(d, "account", "", "description", want)
+				if copies, err := d.branch.Replica().Copies(); err != nil || len(copies) > 0 {
+					d.Errorf("the branch keeps %d copies, %v", len(copies), err)
+				}
+
+				d.hq.WantCount(d, "erasure", "until != null", 1)
+				d.branch.Stop()
+				d.hq.Restart(d, func(_ *config.Settings, env *config.Env) {
+					env.Now = func() time.Time { return time.Now().AddDate(0, 0, 31) }
+				})
+				d.hq.ConfirmClock(d)
+				servertest.PassTime(time.Minute)
+				d.hq.WantCount(d, "erasure", "until != null", 0)
+			})
+		})
+	}
+}
+
+func TestDisaster_TargetOutage(t *testing.T) {
+	runDisasterDrill(t, func(d *disasterDrill) {
+		wantProblem := func(want bool) {
+			d.Helper()
+			s, err := d.hq.Status(d.Context())
+			if err != nil || slices.ContainsFunc(s.Problems, func(p api.NodeProblem) bool { return p.Code == backup.CodeTarget }) != want {
+				d.Errorf("got %+v, %v, want a problem with the target: %t", s.Problems, err, want)
+			}
+		}
+		user := d.hq.Create(d, "user", api.Fields{"name": "gone", "email": "gone@example.com", "roles": []string{"sales"}})
+		ann := d.hq.Create(d, "contact", api.Fields{"last_name": "Torvik", "account": d.account})
+		d.backUp()
+		target := d.hq.Settings.Backup.Target
+		must(d, os.Rename(target, target+".away"))
+		d.hq.Patch(d, "user", user, api.Fields{"active": false})
+		d.erase(ann)
+		servertest.PassTime(10 * time.Second)
+		wantProblem(true)
+		must(d, os.Rename(target+".away", target))
+		servertest.PassTime(4 * time.Second)
+		wantProblem(false)
+		d.loseHeadOffice()
+		d.hq.WantColumn(d, "user", "active == false", "name", "gone")
+		d.hq.WantCount(d, "contact", `last_name == "Torvik"`, 0)
+	})
+}
+
+func TestDisaster_AlertNamesAUserWithoutARole(t *testing.T) {
+	runDisasterDrill(t, func(d *disasterDrill) {
+		rosa := d.hq.Create(d, "user", api.Fields{"name": "Rosa", "email": "rosa@example.com", "roles": []string{"manager"}})
+		d.backUp()
+		d.hq.Patch(d, "user", rosa, api.Fields{"roles": []string{"sales"}})
+		d.loseHeadOffice()
+		d.hq.WantCount(d, "review", `message.contains("rosa@example.com: role manager removed, which leaves no role; assign one")`, 1)
+	})
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/revocation"
@@ -48,7 +49,19 @@ func (n *Node) openBackups() (err error) {
 		return nil
 	}
 	n.backups, err = backup.NewScheduler(n.backupConfig(n.settings.Backup, metrics))
+	if err == nil && !n.env.Hosted { // only the provider can repair its target
+		n.problems.add(n.backupProblem)
+	}
 	return err
+}
+
+func (n *Node) backupProblem() *api.NodeProblem {
+	if !n.backups.KeysOverdue() {
+		return nil
+	}
+	return &api.NodeProblem{Code: backup.CodeTarget,
+		Message: "Recent revocations, erasures or keys cannot be stored in the backup target, so a restore could lose them",
+		Remedy:  "Run `tradepost backup schedule` to see the cause. The master retries every few seconds."}
 }
 
 // runBackups takes the scheduled backups. A hosted node is often opened just for that, so it must not miss the first
@@ -94,7 +107,7 @@ func (k backupKeys) Version() uint64 {
 	if k.node.keys.Ring().Empty() {
 		return 0
 	}
-	return k.node.keys.Fingerprint() + k.node.keySync.erasures.Load() + k.node.backupWatch.revocations.Load()
+	return k.node.keys.Fingerprint() + k.node.keySync.erasures.Load() + k.node.backupWatch.savedRev.Load()
 }
 
 func (k backupKeys) Encode() ([]byte, error) {
@@ -105,6 +118,9 @@ func (k backupKeys) Encode() ([]byte, error) {
 	}
 	saved := recovery.SavedKeys{Keyring: ring.Encode(), Erased: erased}
 	_, err = k.node.master.Read(context.Background(), app.Local, func(r *store.Reader) (err error) {
+		if saved.Searches, err = privacy.OpenSearches(r); err != nil {
+			return err
+		}
 		saved.Revocations, err = revocation.StatementsAfter(r.Scan(r.Schema().EntityByID(crm.EntityRevocation)), 0)
 		return err
 	})

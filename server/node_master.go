@@ -131,11 +131,12 @@ func (n *Node) peers(ctx context.Context) ([]api.Peer, error) {
 }
 
 func (n *Node) dataRecovery() *records.Recovery {
-	return &records.Recovery{Offers: n.offers.copies, Erased: func() (subjects []string, err error) {
+	erased := func() (subjects []string, err error) {
 		persons, err := datadir.ReadErased(n.settings)
 		for _, person := range persons {
 			subjects = append(subjects, strings.Split(person, ",")...)
 		}
 		return subjects, err
-	}}
+	}
+	return &records.Recovery{Offers: n.offers.copies, Erased: erased, Mask: privacy.Mask, RecordImport: privacy.RecordImport}
 }

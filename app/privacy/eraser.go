@@ -110,7 +110,8 @@ const maxSearches = 8
 func (x *eraser) run(ctx context.Context, plan *privacy.Plan) (err error) {
 	for range maxSearches {
 		edits := x.Edits(plan)
-		if x.stored == nil && len(x.person.Records) > 0 && x.app.Env().Keys.CheckCanEncrypt() == nil {
+		isKnown := len(x.person.Records) > 0 || len(x.person.Matcher.Identifiers()) > 0
+		if x.stored == nil && isKnown && x.app.Env().Keys.CheckCanEncrypt() == nil {
 			op := x.storeOp(crm.OpCreate, x.person.Matcher.Identifiers(), slices.Sorted(maps.Keys(x.opts.Selected)))
 			edits = slices.Insert(edits, 0, privacy.Edit(op))
 		}
@@ -183,8 +184,11 @@ func (x *eraser) storedSearch() (s storedSearch, err error) {
 	if x.stored == nil || x.stored.Deleted {
 		return s, nil
 	}
-	const field = crm.ErasureSearchIdentifiers
-	text, err := x.app.Env().Keys.Ring().Decrypt(x.stored.Entity, field, x.stored.Value(field))
+	return decryptSearch(x.app, x.stored.Value(crm.ErasureSearchIdentifiers))
+}
+
+func decryptSearch(a *app.App, v crm.Value) (s storedSearch, err error) {
+	text, err := a.Env().Keys.Ring().Decrypt(crm.EntityErasureSearch, crm.ErasureSearchIdentifiers, v)
 	if err == nil {
 		err = json.Unmarshal([]byte(text), &s)
 	}

@@ -43,7 +43,7 @@ func recordsOf(rd *store.Reader) privacy.Records {
 			all, r = append(all, more...), more[len(more)-1]
 		}
 	}
-	return privacy.Records{View: rd, All: rd.Recent(false, nil), History: wholeHistory, Scan: rd.Scan, Rates: rd.Rates}
+	return privacy.Records{View: rd, All: rd.Recent(false, nil), History: wholeHistory, Scan: rd.Scan, Lineage: rd.Lineage, Rates: rd.Rates}
 }
 
 // requireOfficer returns an error unless the user may export and erase personal data now.

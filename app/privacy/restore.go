@@ -29,13 +29,16 @@ const restoredReason = "previously erased, then restored from a backup"
 
 // EraseAgain repeats erasures after a restore, and returns the number of persons that it erased. Each list comes from
 // [ToRepeat]. The node of a must be the leader.
-func EraseAgain(ctx context.Context, a *app.App, lists []string) (persons int, err error) {
+func EraseAgain(ctx context.Context, a *app.App, lists []string, searches []OpenSearch) (persons int, err error) {
 	for _, list := range lists {
 		x := newEraser(a, a.NewID())
 		var files, absent []string
 		err := x.read(ctx, func(rd *store.Reader) (err error) {
 			files, absent, err = x.findRestored(rd, list)
-			return err
+			if err != nil || x.person == nil {
+				return err
+			}
+			return x.continueSearches(rd, list, searches)
 		})
 		if err == nil && len(files) > 0 {
 			err = x.commit(ctx, x.EraseRecords(files, restoredReason))
@@ -48,6 +51,26 @@ func EraseAgain(ctx context.Context, a *app.App, lists []string) (persons int, e
 		}
 	}
 	return persons, nil
+}
+
+// continueSearches adds what the lost erasure knew about the person of a list, which the backup may predate.
+func (x *eraser) continueSearches(rd *store.Reader, list string, searches []OpenSearch) error {
+	var all storedSearch
+	for _, s := range searches {
+		if s.List != list {
+			continue
+		}
+		stored, err := s.decrypt(x.app)
+		if err != nil {
+			return err
+		}
+		all.Identifiers, all.Selected = append(all.Identifiers, stored.Identifiers...), append(all.Selected, stored.Selected...)
+	}
+	if len(all.Identifiers) == 0 {
+		return nil
+	}
+	x.opts.Selected = selection(all.Selected)
+	return x.person.AddIdentifiers(recordsOf(rd), all.Identifiers)
 }
 
 // findRestored sets the person of a list, or returns its files, unless they are erased already. absent has the person's

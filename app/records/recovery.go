@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -21,6 +22,11 @@ type Recovery struct {
 	Offers func() map[crm.NodeID][]lostdata.Copy // the copies that each branch offers now
 	Erased func() ([]string, error)              // the persons who were ever erased, as "entity:id"
 
+	// Copies may mention erased persons. Mask returns a function that hides those in the list, and RecordImport makes
+	// the masters remove them from what was recovered.
+	Mask         func(*app.Reader) (func(string) string, error)
+	RecordImport func(context.Context, *app.App, crm.NodeID) error
+
 	confirming sync.Mutex
 }
 
@@ -40,12 +46,16 @@ func (r *Recovery) plan(rd *app.Reader) ([]*lostdata.Item, error) {
 
 // List returns what the branches offer and the masters lack.
 func (r *Recovery) List(rd *app.Reader, _ app.None) (api.RecoveryList, error) {
+	mask, err := r.Mask(rd)
+	if err != nil {
+		return api.RecoveryList{}, err
+	}
 	items, err := r.plan(rd)
 	out := api.RecoveryList{ID: lostdata.ListID(items), Items: make([]api.RecoveryItem, len(items))}
 	for i, item := range items {
 		listed := api.RecoveryItem{ID: item.ID, Node: item.Branch.Node, Site: item.Branch.Site, Conflict: item.HasConflict(), Refusal: item.Refusal}
 		for _, c := range item.Changes {
-			change, err := describeChange(rd, c)
+			change, err := describeChange(rd, c, mask)
 			if err != nil {
 				return out, err
 			}
@@ -59,12 +69,12 @@ func (r *Recovery) List(rd *app.Reader, _ app.None) (api.RecoveryList, error) {
 	return out, err
 }
 
-func describeChange(rd *app.Reader, c *lostdata.Change) (api.RecoveryChange, error) {
+func describeChange(rd *app.Reader, c *lostdata.Change, mask func(string) string) (api.RecoveryChange, error) {
 	out := api.RecoveryChange{
 		Action:  string(c.Action),
 		Entity:  c.Entity,
 		Record:  c.Record.String(),
-		Title:   c.Title,
+		Title:   mask(c.Title),
 		Actor:   crm.Clip(c.Stamp.Actor),
 		Skipped: c.Skipped,
 	}
@@ -76,7 +86,11 @@ func describeChange(rd *app.Reader, c *lostdata.Change) (api.RecoveryChange, err
 		out.At = at
 	}
 	for _, v := range c.Fields {
-		saved, err := v.Field.Display(v.Saved).MarshalJSON()
+		shown := v.Field.Display(v.Saved)
+		if masked := mask(shown.String()); masked != shown.String() {
+			shown = crm.TextValue(masked)
+		}
+		saved, err := shown.MarshalJSON()
 		if err != nil {
 			return out, err
 		}
@@ -124,10 +138,15 @@ func (r *Recovery) Confirm(ctx context.Context, c *app.Call, in api.RecoveryRequ
 	}
 	x.result.NotListed = slices.DeleteFunc(slices.Clone(in.Items), func(id string) bool { return !requested[id] })
 	ctx = context.WithoutCancel(ctx) // a client that disconnects must not leave records without their edits
-	if err := x.recoverItems(ctx, items); err != nil {
-		return x.result, err
+	if err = x.recoverItems(ctx, items); err == nil {
+		err = x.applyEdits(ctx)
 	}
-	err = x.applyEdits(ctx)
+	recorded := map[crm.NodeID]bool{}
+	for _, item := range items { // also after an error, because some may be written
+		if node := item.Branch.Node; !recorded[node] {
+			recorded[node], err = true, cmp.Or(err, r.RecordImport(ctx, c.App, node))
+		}
+	}
 	return x.result, err
 }
 

@@ -119,7 +119,7 @@ func isErased(v crm.View, ref crm.RecordRef) (bool, error) {
 		return rec != nil && rec.Erased(), err
 	}
 	erasure, subject := v.Schema().EntityByID(crm.EntityErasure), crm.SubjectRef(v.Schema().EntityByID(ref.Entity), ref.ID)
-	for _, f := range []crm.FieldID{crm.ErasureRecords, crm.ErasureNameRetained, crm.ErasureAnonymized} {
+	for _, f := range []crm.FieldID{crm.ErasureRecords, crm.ErasureNameRetained, crm.ErasureAnonymized, crm.ErasurePerson} {
 		for _, err := range v.Having(erasure, erasure.FieldByID(f), crm.ChoicesValue(subject)) {
 			return err == nil, err
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/lostdata"
 )
 
 // An Erasure builds the edits that carry out one person's request.
@@ -189,8 +190,8 @@ const importPeriod = 90 * 24 * time.Hour
 // A Backlog describes the edits that branches made while they still had an erased person.
 type Backlog struct {
 	Waiting    bool      // a branch may have unsent ones
-	KeepUntil  time.Time // until then, those of a removed branch may be imported; zero if that is past
-	ArrivalRev crm.Rev   // the last import of such a branch's second copy, or creation of one of the person's records
+	KeepUntil  time.Time // until then, those of a removed branch may be imported, or copies recovered; zero if that is past
+	ArrivalRev crm.Rev   // the last import of such a branch's second copy, recovery, or creation of one of the person's records
 }
 
 // KeepsIdentifiers reports whether the masters can still search for the person of an erasure.
@@ -220,7 +221,69 @@ func BacklogOf(v Records, erasure *crm.Record, now time.Time) (b Backlog, _ erro
 			b.KeepUntil = end
 		}
 	}
+	if err == nil && KeepsIdentifiers(erasure) {
+		err = b.addRecovery(v, erasure, now)
+	}
 	return b, err
+}
+
+// recoveryPeriod is how long after a branch's switch to restored masters its copies can be recovered. An offer outlasts
+// the copies by some minutes.
+const recoveryPeriod = lostdata.Retention + time.Hour
+
+// addRecovery adds the copies that branches keep after a restore. An acknowledgment does not cover the mentions in them,
+// because a branch does not have the identifiers.
+func (b *Backlog) addRecovery(v Records, erasure *crm.Record, now time.Time) error {
+	lineage, err := v.Lineage()
+	if err != nil || len(lineage.Forks) == 0 {
+		return err
+	}
+	fork := lineage.Forks[len(lineage.Forks)-1].Rev
+	keepUntil := func(end time.Time) {
+		if end.After(now) && end.After(b.KeepUntil) {
+			b.KeepUntil = end
+		}
+	}
+	if kept := erasure.Value(crm.ErasureKeptUntil); !kept.IsNull() { // copies outlast a second restore
+		keepUntil(kept.Time())
+	}
+	var switchedBy map[crm.NodeID]time.Time
+	if !b.Waiting { // until then, the identifiers are kept anyway
+		if switchedBy, err = firstAcknowledgments(v, fork); err != nil {
+			return err
+		}
+	}
+	for node, err := range v.Scan(v.Schema().EntityByID(crm.EntityNode)) {
+		if err != nil {
+			return err
+		}
+		b.ArrivalRev = max(b.ArrivalRev, crm.LastImportRev(node))
+		at, ok := switchedBy[crm.NodeID(node.Value(crm.NodeNumber).Int())]
+		if ok && node.Value(crm.NodeRole).Str() != "master" && node.Cell(crm.FieldCreatedAt).Stamp.Rev <= fork {
+			keepUntil(at.Add(recoveryPeriod))
+		}
+	}
+	return nil
+}
+
+// firstAcknowledgments returns when each node first acknowledged an erasure that was made after the fork.
+func firstAcknowledgments(v Records, fork crm.Rev) (map[crm.NodeID]time.Time, error) {
+	first := map[crm.NodeID]time.Time{}
+	for erasure, err := range v.Scan(v.Schema().EntityByID(crm.EntityErasure)) {
+		if err != nil {
+			return nil, err
+		}
+		acknowledged := erasure.Cell(crm.ErasureAcknowledged)
+		if acknowledged == nil || erasure.Cell(crm.FieldCreatedAt).Stamp.Rev <= fork {
+			continue
+		}
+		for _, ack := range acknowledged.Elems {
+			if at, ok := first[ack.Node]; !ok || ack.HLC.Time().Before(at) {
+				first[ack.Node] = ack.HLC.Time()
+			}
+		}
+	}
+	return first, nil
 }
 
 // HasUnsearched reports whether edits have arrived since the erasure's last search.

@@ -126,7 +126,7 @@ func (tm *testMaster) view(fn func(privacy.Records)) {
 	err := tm.db.View(func(tx *store.Tx) error {
 		rd, err := store.NewReader(tx, nil)
 		if err == nil {
-			fn(privacy.Records{View: rd, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan})
+			fn(privacy.Records{View: rd, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan, Lineage: rd.Lineage})
 		}
 		return err
 	})

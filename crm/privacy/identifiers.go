@@ -26,6 +26,17 @@ func (p *Person) setMatcher(v Records, known []mention.Identifier) (err error) {
 	return p.forEachOther(v, func(_ crm.Row, ids []mention.Identifier) { p.Matcher.AddOthers(ids) })
 }
 
+// AddIdentifiers makes the person's matcher also find identifiers that their records lack.
+func (p *Person) AddIdentifiers(v Records, ids []mention.Identifier) error {
+	known := slices.Clone(p.Matcher.Identifiers())
+	for _, id := range ids {
+		if !slices.ContainsFunc(known, func(k mention.Identifier) bool { return k.Kind == id.Kind && k.Text == id.Text }) {
+			known = append(known, id)
+		}
+	}
+	return p.setMatcher(v, known)
+}
+
 // forEachOther calls fn with the current and former identifiers of every other party.
 func (p *Person) forEachOther(v Records, fn func(crm.Row, []mention.Identifier)) error {
 	return v.forEach(func(r crm.Row) error {

@@ -15,6 +15,7 @@ type Records struct {
 	All     iter.Seq2[*crm.Record, error]            // records and tombstones; iterated several times
 	History func(*crm.Record) ([]*crm.Record, error) // returns the earlier values of a record
 	Scan    func(*crm.Entity) iter.Seq2[*crm.Record, error]
+	Lineage func() (crm.Lineage, error)
 	Rates   query.Rates // for the conditions of retention rules; may be nil
 }
 

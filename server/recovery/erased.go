@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // readyTimeout bounds the startup of an isolated master.
@@ -22,8 +23,8 @@ const readyTimeout = time.Minute
 
 // reapplyErasures repeats past erasures in the staged files, because the backup may predate them.
 // It takes the list of erased persons from the node in s.Dir, and returns how many of them it erased again.
-// It uses an isolated master, so that erased data is never served. saved has the keys from the backup, or is nil.
-func reapplyErasures(ctx context.Context, s config.Settings, id datadir.Identity, saved *fieldcrypt.Ring, env config.Env) (erased int, err error) {
+// It uses an isolated master, so that erased data is never served. u has what the backup target adds.
+func reapplyErasures(ctx context.Context, s config.Settings, id datadir.Identity, u *UnpackedBackup, env config.Env) (erased int, err error) {
 	persons, err := datadir.ReadErased(s)
 	if err != nil || len(persons) == 0 {
 		return 0, err
@@ -35,17 +36,40 @@ func reapplyErasures(ctx context.Context, s config.Settings, id datadir.Identity
 	}
 	err = keys.Update(func(*fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
 		ring, err := datadir.ReadKeyring(s.Dir)
-		return ring.Import(saved), err
+		return ring.Import(u.Keys), err
 	})
 	if err != nil {
 		return 0, err
 	}
+	searches, err := readSearches(s.Path("master.db"))
+	if err != nil { // a damaged database is a reason for a restore, so it must not prevent one
+		env.Logger.Warn("cannot read the unfinished erasures of the previous database", "error", err)
+	}
 	err = runIsolated(ctx, s, id, s.Path(datadir.StagingDir), env, func(m *master.Master) (err error) {
 		a := app.New(app.Config{Node: m, Site: id.Site, Now: env.Now, Rand: env.Rand, Master: true, Keys: keys})
-		erased, err = privacy.EraseAgain(ctx, a, persons)
+		erased, err = privacy.EraseAgain(ctx, a, persons, append(searches, u.searches...))
 		return err
 	})
 	return erased, err
+}
+
+// readSearches returns the open searches in the database at path, which may be missing.
+func readSearches(path string) (searches []privacy.OpenSearch, err error) {
+	if datadir.Missing(path) {
+		return nil, nil
+	}
+	db, err := store.Open(path, store.Options{ReadOnly: true})
+	if err != nil {
+		return nil, err
+	}
+	err = db.View(func(tx *store.Tx) error {
+		rd, err := store.NewReader(tx, nil)
+		if err == nil {
+			searches, err = privacy.OpenSearches(rd)
+		}
+		return err
+	})
+	return searches, errors.Join(err, db.Close())
 }
 
 // runIsolated runs a master without network access on the restored files in dir, with the identity from

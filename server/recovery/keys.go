@@ -29,6 +29,8 @@ type SavedKeys struct {
 	Keyring     json.RawMessage `json:"keyring"`
 	Erased      []string        `json:"erased"`      // the lines of datadir.ErasedFile
 	Revocations []string        `json:"revocations"` // all statements, oldest first
+
+	Searches []privacy.OpenSearch `json:"searches"`
 }
 
 // ImportKeys adds keys from a backup to the master in dir, which must be stopped. It omits the keys of records that the

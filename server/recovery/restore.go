@@ -237,7 +237,7 @@ func StageFiles(
 	}
 	erased := 0
 	if err == nil {
-		erased, err = reapplyErasures(ctx, s, id, u.Keys, env)
+		erased, err = reapplyErasures(ctx, s, id, u, env)
 	}
 	if err != nil {
 		return nil, errors.Join(datadir.WrapDiskFull("restore", dir, err), os.RemoveAll(dir))

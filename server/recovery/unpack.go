@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/audit"
@@ -35,7 +36,8 @@ type UnpackedBackup struct {
 	UnreadableKeys []string         // objects with later keys, erasures and revocations that could not be decrypted
 
 	cluster      string
-	erased       []string   // like Keys
+	erased       []string // like Keys
+	searches     []privacy.OpenSearch
 	revocations  [][]string // those of each version of the keys, newest version first
 	openFile     backup.OpenFunc
 	missingFiles int // according to the manifest
@@ -100,6 +102,7 @@ func (u *UnpackedBackup) addKeys(encoded []byte) error {
 	ring, err := fieldcrypt.Decode(saved.Keyring)
 	if err == nil {
 		u.Keys, u.erased = u.Keys.Import(ring), append(u.erased, saved.Erased...)
+		u.searches = append(u.searches, saved.Searches...)
 		u.revocations = slices.Insert(u.revocations, max(0, len(u.revocations)-1), saved.Revocations) // the archive's stay last
 	}
 	return err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	erasures "github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
@@ -73,7 +74,7 @@ func (im Importer) Import(ctx context.Context, body io.Reader, hasEdits bool, un
 		err = run.read(ctx, run.describeOffline)
 	}
 	if o.kind != kindContent && !run.report.Preview && (err == nil || run.submitted) { // the audit log follows the files
-		err = cmp.Or(err, run.recordImport(context.WithoutCancel(ctx)))
+		err = cmp.Or(err, erasures.RecordImport(context.WithoutCancel(ctx), run.App, run.report.Node))
 	}
 	return run.report, err
 }

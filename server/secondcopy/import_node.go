@@ -50,33 +50,8 @@ func (run *importRun) describeUnknownNode(rd *store.Reader) error {
 	return nil
 }
 
-// recordImport sets [crm.NodeImportedAt], which makes a backup and the searches for erased persons due.
-func (run *importRun) recordImport(ctx context.Context) error {
-	op, now := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode}, crm.InstantValue(run.App.Now())
-	unchanged := crm.Guard{Kind: crm.GuardEquals, Entity: crm.EntityNode, Field: crm.NodeImportedAt}
-	err := run.read(ctx, func(rd *store.Reader) error {
-		node, err := run.node(rd)
-		if err != nil {
-			return err
-		}
-		unchanged.Record, unchanged.Value = node.ID, node.Value(crm.NodeImportedAt)
-		if unchanged.Value.Equal(now) { // an equal value would keep its revision
-			now = crm.InstantMillis(now.Time().UnixMilli() + 1)
-		}
-		op.Record, op.BaseVersion, op.Cells = node.ID, rd.Version(node), []crm.Input{{Field: crm.NodeImportedAt, Value: now}}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	if err := run.commit(ctx, op, unchanged); crm.CodeOf(err) != crm.CodeGuard {
-		return err
-	}
-	return nil // another import has just set it
-}
-
-func (run *importRun) commit(ctx context.Context, op crm.Op, guards ...crm.Guard) error {
-	req := crm.Request{Intent: "node.copy", Ops: []crm.Op{op}, Guards: guards}
+func (run *importRun) commit(ctx context.Context, op crm.Op) error {
+	req := crm.Request{Intent: "node.copy", Ops: []crm.Op{op}}
 	_, err := run.App.Commit(ctx, app.Caller{Actor: app.ClusterActor, Channel: app.System}, req)
 	return err
 }

@@ -24,7 +24,7 @@ type Receipt struct {
 	Complete      bool         `json:"complete"`                   // all nodes have confirmed, and the final search found nothing
 	IssuedAt      time.Time    `json:"issued_at"`
 
-	IdentifiersKeptUntil time.Time `json:"identifiers_kept_until,omitzero"` // to search the second copy of a removed node
+	IdentifiersKeptUntil time.Time `json:"identifiers_kept_until,omitzero"` // to search what is imported or recovered later
 }
 
 // A Held describes one record that still refers to the person, or may.
@@ -81,7 +81,7 @@ func (r Receipt) Text() string {
 		line("files of other records that could not be searched, such as images and PDFs: %d", r.Unsearched)
 	}
 	if until := r.IdentifiersKeptUntil; !until.IsZero() {
-		line("kept encrypted until %s: the person's identifiers, to search work imported from a removed node", formatTime(until))
+		line("kept encrypted until %s: the person's identifiers, to search work imported from a removed node or recovered after a restore", formatTime(until))
 	}
 	line("not covered: earlier backups and exports, reasons in audit logs, unfinished imports, names of imported files")
 	line("earlier backups keep the data and its encryption keys until they expire; a restore erases it again")

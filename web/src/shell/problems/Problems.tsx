@@ -19,6 +19,10 @@ const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
   "auth/cert_not_yet_valid": NodeCertificate,
   web_cert_dates: WebCertificate,
   audit_not_sent: AuditNotSent,
+  backup_target: () =>
+    i18n.t(
+      "The backup cannot be updated, so a restore could undo recent erasures and access changes. Ask an administrator to check the backup storage.",
+    ),
   clock_wrong: WrongClock,
   keys_locked: KeysLocked,
   keys_not_saved: KeysNotSaved,
