@@ -108,7 +108,8 @@ function signin() {
       await createSession(credentials, invitation && "/app/");
     } catch (e) {
       if (e.code === "unauthorized" && credentials.code && clocksDiffer) {
-        e.message += " " + t("The date or time on this server appears to be wrong. Authenticator app codes may not work until it is corrected.");
+        e.message += " " + t("The date or time on this server appears to be wrong.");
+        e.message += " " + t("If your authenticator app code is refused, enter a recovery code.");
       }
       if (e.code !== "second_factor_required") throw e;
       byId("code-row").hidden = false;
