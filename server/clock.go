@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -96,7 +97,7 @@ func (k clockKeeper) inDoubt() bool {
 	if !r.Connected { // perhaps because of the time
 		return s.Estimated()
 	}
-	return r.ClockOffset.Abs() > crm.MaxClockError || s.Estimated() && !s.Overridden
+	return r.ClockOffset.Abs() > crm.MaxClockError || s.Uncertain()
 }
 
 func (k clockKeeper) askMaster(ctx context.Context) (repeatAfter time.Duration) {
@@ -119,14 +120,18 @@ func (k clockKeeper) Run(ctx context.Context) error {
 		return nil
 	}
 	var backdated time.Duration
-	defer func() {
-		k.backdateEdits(backdated)
+	flush := func() {
+		backdated = k.backdateEdits(backdated)
 		k.save()
-	}()
+		if n.lease != nil && n.clock.State().Overridden { // its file also has the time
+			n.lease.refresh()
+		}
+	}
+	defer flush()
 	var saved nodeclock.State
 	var savedChanges uint64
 	var needsRestart bool
-	for ok := true; ok; ok = concurrency.Sleep(ctx, clockSaveInterval) {
+	for ok := true; ok; ok = k.wait(ctx, flush) {
 		if info, err := os.Stat(timesyncFile); err == nil && n.env.Monotonic != nil {
 			n.clock.Corroborate(info.ModTime())
 		}
@@ -151,6 +156,20 @@ func (k clockKeeper) Run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// wait returns true after clockSaveInterval, or false when ctx ends. Meanwhile it calls onAdjusted after each adjustment.
+func (k clockKeeper) wait(ctx context.Context, onAdjusted func()) bool {
+	for due := time.After(clockSaveInterval); ; {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-due:
+			return true
+		case <-k.node.clock.Adjusted():
+			onAdjusted()
+		}
+	}
 }
 
 // canRestart is false at an offline replica, whose keys a restart could lock.
@@ -201,7 +220,7 @@ func (k clockKeeper) problem() *api.NodeProblem {
 			Code:    codeClockWrong,
 			Message: fmt.Sprintf("the system clock shows %s, which appears to be wrong, so the node uses %s", system, format(s.Time)),
 			Remedy:  "Correct the system clock. If it is right, confirm it in the web app.",
-			Params:  map[string]string{"system": system, "estimate": format(s.Time)},
+			Params:  map[string]string{"system": system, "estimate": format(s.Time), "uncertain": strconv.FormatBool(s.Uncertain())},
 		}
 	}
 	if k.node.replica == nil {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -20,8 +21,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/nodeclock"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -485,10 +488,129 @@ func TestWrongClock_UserGivesTheTime(t *testing.T) {
 
 		powerCut(branch, 20*24*time.Hour)
 		must(c, branch.Client.Diagnostics().ConfirmClock(ctx, c.truth.Now()))
-		servertest.WantCode(c, branch.Client.Diagnostics().ConfirmClock(ctx, c.truth.Now().Add(-time.Hour)), crm.CodeInvalid)
+		servertest.WantCode(c, branch.Client.Diagnostics().ConfirmClock(ctx, c.truth.Now().AddDate(0, 0, -8)), crm.CodeInvalid)
 		c.wantTrueTime(branch)
 		if _, left := branch.LeaseState(); left > 10*24*time.Hour {
 			c.Errorf("%v of the lease is left, want the downtime to count", left)
+		}
+	})
+}
+
+func (c *clockTrial) branchStatus() api.Status {
+	c.Helper()
+	s, err := c.branch.Status(c.Context())
+	must(c, err)
+	return s
+}
+
+func TestWrongClock_MasterNeedsTheTimeToIssueCode(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		ctx := c.Context()
+		c.branch.Disconnect(c)
+		c.hq.Stop()
+		c.truth.Advance(35 * 24 * time.Hour)
+		c.boot(c.branch, c.truth.Now().AddDate(10, 0, 0))
+		c.boot(c.branch, time.Unix(0, 0))
+		c.boot(c.hq, time.Unix(0, 0))
+		s := c.branchStatus()
+		in := api.ExtensionCodeRequest{LeaseID: s.Lease.ID, Days: 30}
+		_, err := c.hq.Client.Leases().ExtensionCode(ctx, s.Node, in, "outage")
+		servertest.WantCode(c, err, crm.CodeInvalid)
+		must(c, c.hq.Client.Diagnostics().ConfirmClock(ctx, c.truth.Now()))
+		out, err := c.hq.Client.Leases().ExtensionCode(ctx, s.Node, in, "outage")
+		must(c, err)
+		_, err = c.branch.Client.Leases().Extend(ctx, out.Code)
+		must(c, err)
+		c.save(c.branch)
+	})
+}
+
+func TestWrongClock_DowntimeDoesNotWinConflicts(t *testing.T) {
+	for _, ahead := range []time.Duration{3 * time.Hour, 96 * time.Hour} {
+		runClockTrial(t, func(c *clockTrial) {
+			id := c.branch.Create(c, "account", api.Fields{"name": "Harbor"})
+			c.branch.Sync(c, c.hq)
+			c.branch.Disconnect(c)
+			c.edit(c.hq, id, api.Fields{"name": "earlier"})
+			c.boot(c.branch, c.truth.Now().Add(ahead))
+			c.edit(c.branch, id, api.Fields{"name": "later", "description": "earlier"})
+			c.branch.Stop()
+			c.truth.Advance(time.Hour)
+			c.edit(c.hq, id, api.Fields{"description": "later"})
+			c.truth.Advance(time.Hour)
+			c.boot(c.branch, c.truth.Now())
+			servertest.PassTime(time.Second)
+			c.wantLaterEditsWon(id)
+		})
+	}
+}
+
+func TestWrongClock_ManagerSetsTimeBack(t *testing.T) {
+	for _, ahead := range []time.Duration{3 * time.Hour, 120 * time.Hour} {
+		runClockTrial(t, func(c *clockTrial) {
+			addSiteUser(c.T, c.hq, "ana@example.com", "manager", "lisbon")
+			addSiteUser(c.T, c.hq, "rui@example.com", "sales", "lisbon")
+			c.branch.Sync(c, c.hq)
+			c.branch.Disconnect(c)
+			c.boot(c.branch, c.truth.Now().Add(ahead))
+			c.save(c.branch)
+			_, before := c.branch.LeaseState()
+			click := func(email string, at time.Time, want int) {
+				c.Helper()
+				jar, err := cookiejar.New(nil)
+				must(c, err)
+				browser, url := &http.Client{Jar: jar}, c.branch.Client.BaseURL+"/api/v1"
+				c.request(browser, "POST", url+"/session", fmt.Sprintf(`{"email":%q,"password":%q}`, email, sitePassword))
+				body := fmt.Sprintf(`{"time":%q}`, at.Format(time.RFC3339Nano))
+				resp, err := browser.Post(url+"/status/clock/confirm", "application/json", strings.NewReader(body))
+				must(c, err)
+				if must(c, resp.Body.Close()); resp.StatusCode != want {
+					c.Fatalf("%s sets %v: status %d, want %d", email, at, resp.StatusCode, want)
+				}
+			}
+			click("rui@example.com", c.truth.Now(), http.StatusForbidden)
+			click("ana@example.com", c.truth.Now(), http.StatusNoContent)
+			click("ana@example.com", c.truth.Now(), http.StatusNoContent) // she can sign in again
+			servertest.PassTime(time.Millisecond)
+			var saved nodeclock.State
+			b, err := os.ReadFile(c.branch.Settings.Path(datadir.ClockFile))
+			if must(c, errors.Join(err, json.Unmarshal(b, &saved))); saved.Time.Sub(c.truth.Now()).Abs() > 2*time.Second {
+				c.Errorf("after a power cut, the node would continue from %v", saved.Time)
+			}
+			for _, skew := range []time.Duration{ahead, -150_000 * time.Hour} {
+				c.save(c.branch)
+				c.branch.Stop()
+				c.truth.Advance(time.Second)
+				c.boot(c.branch, c.truth.Now().Add(skew))
+				c.wantTrueTime(c.branch)
+			}
+			if _, after := c.branch.LeaseState(); after > before {
+				c.Errorf("the lease grew from %v to %v", before, after)
+			}
+			clear(c.clocks) // audit entries keep their times
+			c.branch.Reconnect(c)
+			c.wantNothingLost()
+		})
+	}
+}
+
+func TestWrongClock_StatusIsCurrent(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		c.branch.Disconnect(c)
+		c.boot(c.branch, c.truth.Now().AddDate(0, 0, 4))
+		c.save(c.branch)
+		c.setClock(c.branch, c.truth.Now())
+		if s := c.branchStatus(); s.Outbox.Oldest.After(s.Time) {
+			c.Errorf("at %v, the oldest edit is from %v", s.Time, s.Outbox.Oldest)
+		}
+		c.truth.Advance(65 * 24 * time.Hour)
+		servertest.PassTime(15 * time.Second) // for a new lease
+		c.boot(c.branch, c.truth.Now())
+		before := c.branchStatus().Lease.State
+		c.branch.Reconnect(c)
+		c.branch.Sync(c, c.hq)
+		if after := c.branchStatus().Lease.State; before != "locked" || after != "open" {
+			c.Errorf("the lease is %s before the sync and %s after it", before, after)
 		}
 	})
 }

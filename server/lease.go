@@ -57,6 +57,7 @@ type lease struct {
 	timer             auth.LeaseTimer
 	signedText        string                // the current lease, as the master signed it
 	extensionCode     string                // the code that extended the current lease; "" if none
+	savedAt           time.Time             // the node's time in the file
 	savedAge          time.Duration         // the age in the file
 	lastLeaseByMaster map[crm.NodeID]string // the last lease seen in each master's record
 }
@@ -67,6 +68,7 @@ type leaseFile struct {
 	UptimeMillis    int64       `json:"uptime_ms"`
 	CorrectedMillis int64       `json:"corrected_ms"`
 	At              time.Time   `json:"at"`
+	NodeTime        time.Time   `json:"node_time"` // before At if the system clock is ahead
 	Extension       string      `json:"extension,omitempty"`
 	Suspension      *suspension `json:"suspension,omitempty"`
 }
@@ -125,9 +127,10 @@ func (l *lease) load() error {
 		return nil
 	}
 	// An idle node saves its lease more often than its time. The difference must not count twice.
-	if s := l.clock.State(); s.Estimated() && f.At.After(s.Time) && f.At.Sub(s.Time) <= idleClockSaveInterval {
-		l.clock.Observe(f.At.Sub(s.Time), 0)
+	if s := l.clock.State(); s.Estimated() && f.NodeTime.After(s.Time) && f.NodeTime.Sub(s.Time) <= idleClockSaveInterval {
+		l.clock.Observe(f.NodeTime.Sub(s.Time), 0)
 	}
+	l.savedAt = f.NodeTime
 	l.suspension.Store(f.Suspension)
 	if f.Extension != "" {
 		l.extensionCode = f.Extension
@@ -183,7 +186,8 @@ func (l *lease) refresh() leaseStatus {
 		}
 		l.signedText, l.extensionCode = update.signedText, ""
 	}
-	if l.timer.Number != 0 && (l.timer.Number != previousNumber || isCaughtUp || (l.timer.Age-l.savedAge).Abs() >= leaseSaveInterval) {
+	isStale := (l.timer.Age-l.savedAge).Abs() >= leaseSaveInterval || l.savedAt.After(l.clock.Now())
+	if l.timer.Number != 0 && (l.timer.Number != previousNumber || isCaughtUp || isStale) {
 		if err := l.save(l.timer, l.extensionCode); err != nil {
 			l.log.Warn("failed to save the lease", "error", err)
 		}
@@ -288,15 +292,17 @@ func (l *lease) recordRejection(masterID crm.NodeID, reason error) {
 
 // save writes the lease file. The caller must hold mu.
 func (l *lease) save(t auth.LeaseTimer, extensionCode string) error {
+	now := l.clock.Now().UTC()
 	b, err := json.Marshal(leaseFile{
 		Lease: l.signedText, At: t.UpdatedAt.UTC().Round(0), Extension: extensionCode, Suspension: l.suspension.Load(),
 		AgeMillis: t.Age.Milliseconds(), UptimeMillis: t.Uptime.Milliseconds(), CorrectedMillis: t.Corrected.Milliseconds(),
+		NodeTime: now,
 	})
 	if err == nil {
 		err = atomicfile.Write(l.path, append(b, '\n'), 0o600)
 	}
 	if err == nil {
-		l.savedAge = t.Age
+		l.savedAge, l.savedAt = t.Age, now
 	}
 	return err
 }
@@ -327,6 +333,9 @@ func (l *lease) Extend(code string, record func(auth.LeaseID, time.Time) error) 
 // Status implements fleet.Lease.
 func (l *lease) Status() *api.LeaseStatus {
 	s := l.status()
+	if s.LeaseState != auth.LeaseOpen { // a new lease may have just arrived
+		s = l.refresh()
+	}
 	if !s.hasLease || l.replica.Removed() {
 		return nil
 	}

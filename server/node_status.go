@@ -73,6 +73,13 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	if s.AsOf.IsZero() && s.ReplicaStatus != nil && s.Cursor > 0 {
 		s.AsOf = n.replica.SavedAsOf()
 	}
+	if s.ReplicaStatus != nil {
+		for _, t := range []*time.Time{&s.AsOf, &s.Outbox.Oldest} {
+			if t.Round(0).Sub(n.env.Now()) > crm.MaxClockError { // the clock was ahead, so the time is unknown
+				*t = time.Time{}
+			}
+		}
+	}
 	if !s.AsOf.IsZero() {
 		s.LagSeconds = max(0, n.env.Now().Sub(s.AsOf).Seconds())
 	}

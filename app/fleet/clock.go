@@ -11,7 +11,7 @@ import (
 )
 
 // ConfirmClock makes the node use a system clock that appeared to be wrong. If the caller has another time, it
-// moves the estimate forward; see nodeclock.Clock.Forward.
+// moves an estimate forward, or a branch's time back; see nodeclock.Clock.Forward and Rewind.
 // An offline branch may have no admin. A master requires one, because its time decides what retention deletes.
 func (s Service) ConfirmClock(ctx context.Context, c *app.Call, in api.ConfirmClockRequest) (none app.None, _ error) {
 	if in.Automatic && s.Clock != nil {
@@ -24,16 +24,24 @@ func (s Service) ConfirmClock(ctx context.Context, c *app.Call, in api.ConfirmCl
 			return none, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Op: "confirm clock", Message: message}))
 		}
 	}
-	if s.Clock == nil || !s.Clock.State().Estimated() || s.Clock.Confirm(in.Time) {
+	if s.Clock == nil {
 		return none, nil
 	}
-	if s.Clock.Forward(in.Time, false) {
+	now := s.Clock.State()
+	goesBack := !c.App.Env().Master && now.Time.Sub(in.Time) > crm.MaxClockError
+	if !now.Estimated() && !goesBack || s.Clock.Confirm(in.Time) || s.Clock.Forward(in.Time, false) {
 		return none, nil
 	}
 	restricted, adminErr := c.App.IsRestricted(ctx, c.Actor)
 	isManager, err := accounts.IsSiteManager(ctx, c.App, c.Actor)
-	if err := cmp.Or(adminErr, err); err != nil || s.Clock.Forward(in.Time, isManager || !restricted) {
+	if err := cmp.Or(adminErr, err); err != nil {
 		return none, err
+	}
+	if restricted && !isManager {
+		return none, &crm.Error{Code: crm.CodeForbidden, Op: "confirm clock", Message: "only a site manager can make this change to the time"}
+	}
+	if goesBack && s.Clock.Rewind(in.Time) || s.Clock.Forward(in.Time, true) {
+		return none, nil
 	}
 	return none, app.Invalid("time", "the server and your device show different times: correct the one that is wrong")
 }

@@ -53,6 +53,11 @@ func (s Service) ExtensionCode(ctx context.Context, c *app.Call, in ExtensionCod
 	if err != nil {
 		return out, err
 	}
+	if s.Clock != nil && s.Clock.State().Uncertain() {
+		const message = "this server's clock appears to be wrong, so the code could already have expired: " +
+			"correct the clock or confirm the time in the web app, and try again"
+		return out, &crm.Error{Code: crm.CodeInvalid, Op: op, Message: message}
+	}
 	if out.Code, out.Until, err = s.CA.ExtensionCode(id, in.Body.Days, c.App.Now()); err != nil {
 		return out, err
 	}

@@ -101,3 +101,17 @@ func TestClock_CorrectionUndoesFalseTimeOfAnotherNode(t *testing.T) {
 		t.Errorf("set back by %v, want 200 days", got)
 	}
 }
+
+func TestClock_RewindIsLimited(t *testing.T) {
+	m := newMachine()
+	m.now = m.now.Add(day)
+	for range 100 {
+		m.Rewind(m.Now().Add(-time.Minute))
+	}
+	m.want(t, "uptime", 0, false)
+	for range 10 {
+		m.restart(day, 0)
+		m.Rewind(m.Now().Add(-day))
+	}
+	m.want(t, "downtime", -nodeclock.MaxStep, true)
+}

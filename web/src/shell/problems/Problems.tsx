@@ -3,7 +3,6 @@ import { Alert } from "@mantine/core";
 import type { ComponentType } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
 import type { NodeProblem, Status } from "../../api/types";
-import { ClockWarning } from "../../ui/ClockWarning";
 import { AuditNotSent } from "./AuditNotSent";
 import { NodeCertificate, WebCertificate } from "./Certificate";
 import { KeysLocked, KeysNotSaved } from "./Keys";
@@ -11,7 +10,7 @@ import { LeaseBanner } from "./LeaseBanner";
 import { MailBanner } from "./MailBanner";
 import { Removed } from "./Removed";
 import { OtherCopyProblem, SecondCopyProblem } from "./SecondCopy";
-import { WrongClock } from "./WrongClock";
+import { DifferingClock, WrongClock } from "./WrongClock";
 
 // The content of each problem's banner, by code.
 const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
@@ -50,7 +49,7 @@ export function Problems({ status }: { status: Status }) {
           </Alert>
         );
       })}
-      {status.connected === false && !problems?.some((p) => p.code === "clock_wrong") && <ClockWarning />}
+      {status.connected === false && !problems?.some((p) => p.code === "clock_wrong") && <DifferingClock />}
       {lease && lease.state !== "open" && <LeaseBanner lease={lease} />}
       {isAdmin && error && since && <MailBanner error={error} since={since} />}
     </>
