@@ -227,6 +227,8 @@ func TestDisaster_ImportsANodeThatTheBackupLacks(t *testing.T) {
 					servertest.Eventually(d, d.branch.Backend().Ready)
 				}
 				d.issueInvoice(d.branch)
+				servertest.PassTime(time.Minute)
+				d.hq.WantCount(d, "node", "number == 3 && audit_head != null", 1)
 				d.loseHeadOffice()
 				d.issueInvoice(d.branch)
 				d.attach([]byte("contract"))

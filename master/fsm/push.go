@@ -136,7 +136,11 @@ func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, sender *m
 		return MutationResult{}, err
 	}
 	env.Received = crm.NewHLC(e.ReceivedMillis)
-	dec, err := f.decideOnce(m, env, sender, e.ReceivedMillis)
+	dec := crm.Decision{Outcome: crm.Outcome{Node: m.Node, Seq: m.Seq, Rev: env.Rev, Kind: crm.Accepted}}
+	obsolete, err := f.isObsoleteStatus(m, sender)
+	if err == nil && !obsolete {
+		dec, err = f.decideOnce(m, env, sender, e.ReceivedMillis)
+	}
 	if err != nil {
 		return MutationResult{}, err
 	}
@@ -152,6 +156,16 @@ func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, sender *m
 		observe(dec.Outcome, time.UnixMilli(e.ReceivedMillis))
 	}
 	return MutationResult{Outcome: dec.Outcome}, syncserver.SetChainHash(f.tx, m.Node, m.Seq, n.LastHash)
+}
+
+// isObsoleteStatus reports whether m is a removed node's update of a node record that a restore has lost. Another node
+// of the site may have that record's ID now. Such an update has no effect, and leaves nothing to review.
+func (f *FSM) isObsoleteStatus(m *mutation, sender *member) (bool, error) {
+	if !sender.removed || len(m.Ops) != 1 || m.Ops[0].Entity != crm.EntityNode || m.Ops[0].Kind != crm.OpPatch {
+		return false, nil
+	}
+	node, err := f.view.Record(crm.EntityNode, m.Ops[0].Record)
+	return node == nil || crm.NodeID(node.Value(crm.NodeNumber).Int()) != m.Node, err
 }
 
 // effectiveHLC corrects a node's timestamp by its measured clock offset, caps it at the leader's receive
