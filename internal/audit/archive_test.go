@@ -29,12 +29,14 @@ func newTestCluster(tb testing.TB) *testCluster {
 	return &testCluster{TB: tb, ca: ca, rand: rand.New(rand.NewPCG(1, 2))}
 }
 
-func (c *testCluster) logConfig(node crm.NodeID) Config {
+func (c *testCluster) logConfig(node crm.NodeID) Config { return c.logConfigAs(auth.RoleReplica, node) }
+
+func (c *testCluster) logConfigAs(role auth.Role, node crm.NodeID) Config {
 	key, err := auth.NewKey()
 	must(c, err)
 	request, err := auth.NewCSR(key)
 	must(c, err)
-	cert, err := c.ca.Sign(request, auth.Identity{Cluster: "shop", Role: auth.RoleReplica, Site: "lisbon", Node: uint32(node)}, start, time.Hour)
+	cert, err := c.ca.Sign(request, auth.Identity{Cluster: "shop", Role: role, Site: "lisbon", Node: uint32(node)}, start, time.Hour)
 	must(c, err)
 	n, err := auth.NewNodeCert(cert, key)
 	must(c, err)
@@ -307,6 +309,40 @@ func TestCoverage_StatesTheSignedTimeAndTheGapOfARestore(t *testing.T) {
 	gaps := got[0].Gaps
 	if !got[0].CompleteUntil.Equal(backedUp) || len(gaps) != 1 || !gaps[0].From.Equal(backedUp) || !gaps[0].To.Equal(restored) {
 		t.Errorf("got %v, want a gap from %v to %v", got, backedUp, restored)
+	}
+}
+
+func TestCoverage_SeveralLogsOfOneNode(t *testing.T) {
+	for name, test := range map[string]struct {
+		role     auth.Role
+		lifetime time.Duration // of each log; one starts every hour
+		forked   bool
+		gaps     int
+	}{
+		"restored master":  {auth.RoleMaster, time.Minute, false, 3},
+		"overlapping logs": {auth.RoleMaster, 90 * time.Minute, true, 2},
+		"replica":          {auth.RoleReplica, time.Minute, true, 3},
+	} {
+		c := newTestCluster(t)
+		a := c.newArchive()
+		for _, hour := range []time.Duration{2, 1, 3, 0} {
+			cfg, first := c.logConfigAs(test.role, 1), typicalEntry(c.rand, 0)
+			first.Time = start.Add(hour * time.Hour)
+			cfg.Now = func() time.Time { return first.Time.Add(test.lifetime) }
+			l := mustOpen(t, cfg)
+			must(t, errors.Join(l.Add(first), sendTo(a, 1, l.NewReader(0))))
+		}
+		list, err := (&Searcher{Dir: a.cfg.LogDir}).Coverage(nil)
+		must(t, err)
+		got := list[0]
+		if got.Forked != test.forked || got.Entries != 4 || len(got.Gaps) != test.gaps {
+			t.Errorf("%s: got %v, want %+v", name, got, test)
+		}
+		for i := 1; i < len(got.Gaps); i++ {
+			if got.Gaps[i].From.Before(got.Gaps[i-1].From) {
+				t.Errorf("%s: the gaps are out of order: %v", name, got)
+			}
+		}
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
 // A Source is a directory of entries: a node's own log, or a [Copy].
@@ -232,41 +233,67 @@ func (s *Searcher) Coverage(sites map[crm.NodeID]string) (list []disclosure.LogC
 	if err != nil {
 		return nil, err
 	}
-	spans, err := s.spansOf(copies...)
-	slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.first, b.first) })
-	out, ends := map[crm.NodeID]disclosure.LogCoverage{}, map[crm.NodeID]int64{}
+	byNode := map[crm.NodeID][]Source{}
 	for node := range sites {
 		if node != s.Node {
-			out[node] = disclosure.LogCoverage{}
+			byNode[node] = nil
 		}
 	}
-	for _, p := range spans {
-		c, end := out[p.source.Node], ends[p.source.Node]
-		c.Entries, c.Missing, c.Forked = c.Entries+p.end-p.first, c.Missing+max(0, p.first-end), c.Forked || p.first < min(end, p.end)
-		out[p.source.Node], ends[p.source.Node] = c, max(end, p.end)
-	}
-	signedAt := map[crm.NodeID][]time.Time{}
 	for _, source := range copies {
-		_, signed := readStatement(source.Dir)
-		signedAt[source.Node] = append(signedAt[source.Node], signed.Time)
-		if c := out[source.Node]; signed.Time.After(c.CompleteUntil) {
-			c.CompleteUntil = signed.Time
-			out[source.Node] = c
-		}
+		byNode[source.Node] = append(byNode[source.Node], source)
 	}
-	for _, source := range append(copies, Source{Node: s.Node, Dir: s.Dir}) {
-		if gap := gapBefore(source, signedAt[source.Node]); !gap.From.IsZero() {
-			c := out[source.Node]
-			c.Gaps = append(c.Gaps, gap)
-			out[source.Node] = c
-		}
-	}
-	for _, node := range slices.Sorted(maps.Keys(out)) {
-		c := out[node]
+	for _, node := range slices.Sorted(maps.Keys(byNode)) {
+		c, nodeErr := s.nodeCoverage(node, byNode[node])
 		c.Node, c.Site = int64(node), sites[node]
-		list = append(list, c)
+		list, err = append(list, c), cmp.Or(err, nodeErr)
 	}
 	return list, err
+}
+
+func (s *Searcher) nodeCoverage(node crm.NodeID, copies []Source) (c disclosure.LogCoverage, _ error) {
+	var signedAt []time.Time
+	isMaster := false
+	for _, source := range copies {
+		_, signed := readStatement(source.Dir)
+		if signedAt = append(signedAt, signed.Time); signed.Time.After(c.CompleteUntil) {
+			c.CompleteUntil = signed.Time
+		}
+		signer, err := auth.ParseIdentity(signed.Origin)
+		isMaster = isMaster || err == nil && signer.Role == auth.RoleMaster
+	}
+	sources := slices.Clone(copies)
+	if node == s.Node {
+		sources = append(sources, Source{Node: node, Dir: s.Dir})
+	}
+	for _, source := range sources {
+		if gap := gapBefore(source, signedAt); !gap.From.IsZero() {
+			c.Gaps = append(c.Gaps, gap)
+		}
+	}
+	slices.SortFunc(c.Gaps, func(a, b disclosure.LogGap) int { return a.To.Compare(b.To) })
+
+	// A restored master numbers its entries from 0 again, so each gap starts another log. A replica has no reason to.
+	logs := make([][]Source, len(c.Gaps)+1)
+	for i, source := range copies {
+		n := 0
+		for isMaster && n < len(c.Gaps) && signedAt[i].After(c.Gaps[n].From) {
+			n++
+		}
+		logs[n] = append(logs[n], source)
+	}
+	for _, log := range logs {
+		spans, err := s.spansOf(log...)
+		if err != nil {
+			return c, err
+		}
+		slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.first, b.first) })
+		end := int64(0)
+		for _, p := range spans {
+			c.Entries, c.Missing = c.Entries+p.end-p.first, c.Missing+max(0, p.first-end)
+			c.Forked, end = c.Forked || p.first < min(end, p.end), max(end, p.end)
+		}
+	}
+	return c, nil
 }
 
 // gapBefore returns the period between the start of a new log and the end of its node's previous one, or the zero value.
