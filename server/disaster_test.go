@@ -1,19 +1,23 @@
 package server_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -227,6 +231,7 @@ func TestDisaster_ImportsANodeThatTheBackupLacks(t *testing.T) {
 					servertest.Eventually(d, d.branch.Backend().Ready)
 				}
 				d.issueInvoice(d.branch)
+				d.attach([]byte("synced"))
 				servertest.PassTime(time.Minute)
 				d.hq.WantCount(d, "node", "number == 3 && audit_head != null", 1)
 				d.loseHeadOffice()
@@ -242,7 +247,7 @@ func TestDisaster_ImportsANodeThatTheBackupLacks(t *testing.T) {
 					d.Fatalf("got %+v, %v, want the preview of an unknown node", r, err)
 				}
 				d.hq.WantCount(d, "node", "number == 3", 0)
-				if r, again := d.confirmImport(), d.confirmImport(); r.Files != 1 || r.NeedReview != 0 || again.Edits != 0 {
+				if r, again := d.confirmImport(), d.confirmImport(); r.Files != 2 || r.NeedReview != 0 || again.Edits != 0 {
 					d.Errorf("got %+v, and then %+v", r, again)
 				}
 				d.hq.WantCount(d, "invoice", "", 2)
@@ -250,6 +255,64 @@ func TestDisaster_ImportsANodeThatTheBackupLacks(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDisaster_CopyHasWorkThatSyncedAfterTheBackup(t *testing.T) {
+	for _, disk := range []string{"same disk", "new disk"} {
+		t.Run(disk, func(t *testing.T) {
+			runDisasterDrill(t, func(d *disasterDrill) {
+				d.backUp()
+				d.branch.Reconnect(d)
+				file := d.attach([]byte("photo"))
+				_, _, err := d.branch.Client.Records().Get(d.Context(), "account", d.account, client.ReadOptions{})
+				must(d, err)
+				if servertest.PassTime(70 * time.Second); disk == "new disk" {
+					d.disk = d.TempDir()
+					d.branch.Restart(d, withSecondCopy(d.disk))
+					servertest.PassTime(time.Second)
+				}
+				d.branch.Stop()
+				d.loseHeadOffice()
+				r := d.confirmImport()
+				var content bytes.Buffer
+				var reads api.AuditEventList
+				must(d, d.hq.Client.Do(d.Context(), "GET", "/api/v1/audit?action=open&record="+d.account, nil, &reads))
+				err = d.hq.Client.Files().Download(d.Context(), file, &content)
+				if content.String() != "photo" || len(reads.Items) != 1 {
+					d.Errorf("got %q, %v and %d logged reads after the import %+v", &content, err, len(reads.Items), r)
+				}
+			})
+		})
+	}
+}
+
+func TestDisaster_CopyDropsErasedAndExpiredFiles(t *testing.T) {
+	runDisasterDrill(t, func(d *disasterDrill) {
+		want := func(when string, files int) {
+			servertest.PassTime(5 * time.Second)
+			if got := d.glob(d.disk, "2-files/*"); len(got) != files {
+				d.Fatalf("%s: got %v, want %d files", when, got, files)
+			}
+		}
+		ann := d.addAnn()
+		d.branch.Reconnect(d)
+		d.attach([]byte("contract"))
+		attachRandom(d.T, d.branch, "contact", ann, 100)
+		want("synced", 2)
+		d.erase(ann)
+		want("erased", 1)
+
+		d.branch.Disconnect(d)
+		pins, err := filepath.Glob(d.branch.Settings.DataPath("blobs", "pinned", "*"))
+		must(d, err)
+		must(d, os.Chtimes(pins[0], time.Time{}, time.Now().Add(-replica.DefaultKeepTail)))
+		must(d, d.branch.Blobs().Collect(d.Context()))
+		want("offline", 1)
+		d.branch.Reconnect(d)
+		d.branch.Sync(d, d.hq)
+		must(d, d.branch.Blobs().Collect(d.Context()))
+		want("expired", 0)
+	})
 }
 
 func TestDisaster_ReportsSkippedNumbers(t *testing.T) {

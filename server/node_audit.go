@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/replica"
 )
 
 // openAudit opens the node's audit log, which is signed with the node's key.
@@ -22,7 +23,7 @@ func (n *Node) openAudit(cert *auth.NodeCert) (err error) {
 		MaxBytes: int64(n.settings.AuditMB) << 20,
 		Logger:   n.log(),
 
-		Node: n.id.Node, Sign: cert.SignStatement, KeepUnsent: n.id.Role != auth.RoleMaster,
+		Node: n.id.Node, Sign: cert.SignStatement, KeepUnsent: n.id.Role != auth.RoleMaster, KeepSent: replica.DefaultKeepTail,
 	})
 	if err != nil {
 		return err

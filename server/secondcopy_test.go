@@ -162,7 +162,7 @@ func TestSecondCopy_CourierTripsApplyOnce(t *testing.T) {
 		d.wantImport(d.disk, 0)
 		d.hq.WantCount(d, "contact", "", 2)
 		if left := d.glob(d.disk, "2-files/*"); len(left) > 0 {
-			d.Errorf("the copy keeps synced files: %v", left)
+			d.Errorf("the copy keeps imported files: %v", left)
 		}
 	})
 }

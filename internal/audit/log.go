@@ -43,13 +43,15 @@ type Config struct {
 	Node       crm.NodeID
 	Sign       func(text string) ([]byte, error) // signs excerpts and backups; see auth.NodeCert.SignStatement
 	KeepUnsent bool                              // MaxBytes deletes only entries that a master has; see Log.Sent
+	KeepSent   time.Duration                     // see Log.ResendableFrom
 }
 
 // A Log is the audit log of a running node. It must be the only writer to its directory.
 type Log struct {
-	cfg      Config
-	searcher *Searcher
-	sent     atomic.Int64
+	cfg       Config
+	searcher  *Searcher
+	sent      atomic.Int64
+	sentMarks atomic.Pointer[[]sentMark]
 
 	mu             sync.Mutex // held only for microseconds; lock order is flushMu, then mu
 	tree           tree
@@ -131,6 +133,7 @@ func open(cfg Config) (l *Log, truncated int, err error) {
 	truncated, err = l.resume()
 	l.activityEnd = l.tree.size
 	l.sent.Store(min(readNumber(cfg.Dir, sentFile, 0), l.tree.size))
+	l.sentMarks.Store(new(readSentMarks(cfg.Dir)))
 	return l, truncated, err
 }
 

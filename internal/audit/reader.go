@@ -147,20 +147,6 @@ func (r *Reader) pack(end int64) (_ Excerpt, err error) {
 	return Excerpt{x.encode(packed), x.before.size, c.tree.size, c.tree.head().Root}, err
 }
 
-// sentFile holds the result of [Log.Sent] as a decimal number.
-const sentFile = "sent"
-
-// Sent returns the number of entries that a master has acknowledged.
-func (l *Log) Sent() int64 { return l.sent.Load() }
-
-// SetSent changes the result of [Log.Sent] durably.
-func (l *Log) SetSent(n int64) error {
-	if l.sent.Swap(n) == n {
-		return nil
-	}
-	return writeNumber(l.cfg.Dir, sentFile, n)
-}
-
 // HasActivity reports whether the log has more than routine entries without records, starting at an entry number. An
 // idle node writes only such entries. Those from before Open all count as activity.
 func (l *Log) HasActivity(from int64) bool {

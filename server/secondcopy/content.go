@@ -7,24 +7,30 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
-// A contentCopy keeps one file for each blob that the masters have not acknowledged.
+// A contentCopy keeps one file for each blob that the masters have not acknowledged. As far as there is room, it also
+// keeps the recently acknowledged ones, which restored masters may lack.
 type contentCopy struct {
 	sealer sealer
 	blobs  *blobsync.Replicator
 	dir    location
 
+	meter   spaceMeter
+	budget  budget
 	partial map[blob.ID]*partialContent
 
-	mu   sync.Mutex // held to change done, and by other goroutines to read it
-	done map[blob.ID]bool
+	mu      sync.Mutex // held to change the rest, and by other goroutines to read it
+	done    map[blob.ID]bool
+	omitted map[blob.ID]bool // the synced blobs that do not fit
 }
 
 type partialContent struct {
@@ -39,12 +45,12 @@ func contentName(id blob.ID) string { return fmt.Sprintf("%.10x", sha256.Sum256(
 // attach keeps the complete files that are still needed, and removes the others.
 func (c *contentCopy) attach(_ context.Context, progress func()) error {
 	c.partial, c.done = map[blob.ID]*partialContent{}, map[blob.ID]bool{}
-	ids, err := c.blobs.Uploads()
+	unsent, synced, err := c.list()
 	if err := cmp.Or(err, c.dir.makeDir()); err != nil {
 		return err
 	}
 	needed := map[string]blob.ID{}
-	for _, id := range ids {
+	for _, id := range slices.AppendSeq(unsent, maps.Keys(synced)) {
 		needed[contentName(id)+completeSuffix] = id
 	}
 	names, err := c.dir.list("*.t??")
@@ -57,25 +63,68 @@ func (c *contentCopy) attach(_ context.Context, progress func()) error {
 		}
 		progress()
 	}
-	return err
+	return cmp.Or(err, c.check())
+}
+
+// list returns the node's blobs that belong in the copy. None is in both results.
+func (c *contentCopy) list() (unsent []blob.ID, synced map[blob.ID]time.Time, err error) {
+	if unsent, err = c.blobs.Uploads(); err == nil {
+		synced, err = c.blobs.RecentUploads()
+	}
+	for _, id := range unsent {
+		delete(synced, id)
+	}
+	return unsent, synced, err
+}
+
+// selected returns the results of list without the omitted blobs.
+func (c *contentCopy) selected(unsent []blob.ID, synced map[blob.ID]time.Time) []blob.ID {
+	return append(slices.DeleteFunc(slices.Collect(maps.Keys(synced)), func(id blob.ID) bool { return c.omitted[id] }), unsent...)
 }
 
 func (c *contentCopy) isCurrent() bool {
-	ids, err := c.blobs.Uploads()
+	unsent, synced, err := c.list()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	ids := c.selected(unsent, synced)
 	return err == nil && len(ids) == len(c.done) && !slices.ContainsFunc(ids, func(id blob.ID) bool { return !c.done[id] })
 }
 
-func (c *contentCopy) check() error { return nil } // the logs notice a change of disks
+// check measures the budget.
+func (c *contentCopy) check() (err error) {
+	used := int64(0)
+	for id := range c.done {
+		used += id.Size
+	}
+	for id := range c.partial {
+		used += c.bytesOnDisk(id)
+	}
+	c.budget, err = c.meter.measure(used)
+	return err
+}
+
+func (c *contentCopy) bytesOnDisk(id blob.ID) int64 {
+	switch p := c.partial[id]; {
+	case c.done[id] || p != nil && p.exists:
+		return id.Size
+	case p != nil:
+		return p.copied
+	}
+	return 0
+}
 
 // step removes one file, or copies or checks one chunk of the blob with the fewest bytes left, so that a large file does not
-// delay small ones.
+// delay small ones. Synced blobs wait for all unsent ones.
 func (c *contentCopy) step(ctx context.Context) (more bool, err error) {
-	ids, err := c.blobs.Uploads()
+	unsent, synced, err := c.list()
 	if err != nil {
 		return false, err
 	}
+	omitted := c.budget.omit(unsent, synced, func(id blob.ID) bool { return c.bytesOnDisk(id) > 0 })
+	c.mu.Lock()
+	c.omitted = omitted
+	c.mu.Unlock()
+	ids := c.selected(unsent, synced)
 	needed := make(map[blob.ID]bool, len(ids))
 	for _, id := range ids {
 		if needed[id] = true; !c.done[id] && c.partial[id] == nil {
@@ -92,7 +141,11 @@ func (c *contentCopy) step(ctx context.Context) (more bool, err error) {
 		if !needed[id] {
 			return true, c.drop(id)
 		}
-		if left := id.Size - p.copied; least < 0 || left < least {
+		left := id.Size - p.copied
+		if _, ok := synced[id]; ok {
+			left += maxFile
+		}
+		if least < 0 || left < least {
 			next, least = id, left
 		}
 	}

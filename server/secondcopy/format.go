@@ -1,4 +1,4 @@
-// Package secondcopy writes a replica's edits, unsent file content and unsent audit entries to a second directory, and
+// Package secondcopy writes a replica's unsent and recent edits, files and audit entries to a second directory, and
 // imports them at a master. docs/internals/design/0078-second-copy.md describes the design and the format.
 package secondcopy
 

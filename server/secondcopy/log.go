@@ -17,6 +17,10 @@ const (
 	rewriteRetry = 5 * time.Second // after a rewrite has failed
 )
 
+// minGrowth is the number of bytes by which a log grows before a rewrite merges its frames. A frame with one audit entry
+// consists mostly of signatures.
+const minGrowth = 16 << 20
+
 // A source is a log on the replica's own disk. Its methods are safe for concurrent use.
 type source interface {
 	span() (span, error)
@@ -46,6 +50,7 @@ type logCopy struct {
 	current, next *generation // either may be nil
 	number        int         // of the newest generation
 	rewrittenAt   time.Time   // when the last rewrite ended
+	rewrittenSize int64       // of current at that time
 	rewriteErr    error
 	durable       atomic.Pointer[span] // nil until a rewrite has succeeded
 }
@@ -139,7 +144,9 @@ func (l *logCopy) needsRewrite(s span) bool {
 	case durable == nil || durable.version != s.version || s.start < durable.start:
 		return true
 	}
-	return age >= trimInterval && s.start > durable.start && s.start-durable.start >= s.end-s.start
+	halfObsolete := s.start > durable.start && s.start-durable.start >= s.end-s.start
+	fragmented := l.current.size > 2*l.rewrittenSize+minGrowth
+	return age >= trimInterval && (halfObsolete || fragmented)
 }
 
 // rewrite writes a part of the next generation. Once that is complete, it removes the others.
@@ -164,7 +171,7 @@ func (l *logCopy) rewrite(s span) (done bool, err error) {
 	if more {
 		return false, nil
 	}
-	l.current, l.number = l.next, l.number+1
+	l.current, l.number, l.rewrittenSize = l.next, l.number+1, l.next.size
 	names, err := l.dir.list(l.name + "-*")
 	for _, old := range names {
 		if old != name+completeSuffix {

@@ -40,12 +40,11 @@ func (s editSource) after(n uint64) cursor {
 	}
 }
 
-// An auditSource is the part of a replica's audit log that no master has.
+// An auditSource is the part of a replica's audit log that the masters lack, or may lack after a restore.
 type auditSource struct{ log *audit.Log }
 
 func (s auditSource) span() (span, error) {
-	sent := s.log.Sent()
-	return span{start: uint64(sent), end: uint64(s.log.Size())}, nil
+	return span{start: uint64(s.log.ResendableFrom()), end: uint64(s.log.Size())}, nil
 }
 
 func (s auditSource) continues(m mark) (bool, error) {

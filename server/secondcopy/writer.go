@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -49,6 +50,8 @@ type Writer struct {
 	cfg    Config
 	sealer sealer
 	folder string
+
+	refused atomic.Bool // see spaceMeter
 
 	mu       sync.Mutex // protects the rest; never held during I/O
 	parts    []part     // nil while no disk is attached
@@ -136,7 +139,8 @@ func (w *Writer) attach(ctx context.Context) ([]part, error) {
 	if w.cfg.Audit != nil {
 		parts = append(parts, &logCopy{sealer: w.sealer, dir: dir, kind: kindAudit, name: "3-audit", source: auditSource{w.cfg.Audit}})
 	}
-	parts = append(parts, &contentCopy{sealer: w.sealer, dir: dir.join("2-files"), blobs: w.cfg.Blobs})
+	meter := spaceMeter{folder: dir, refused: &w.refused}
+	parts = append(parts, &contentCopy{sealer: w.sealer, dir: dir.join("2-files"), blobs: w.cfg.Blobs, meter: meter})
 	for _, p := range parts {
 		err := p.attach(ctx, func() { w.update(func() { w.tasks[0].busySince = time.Now() }) })
 		if errors.Is(err, errDiverged) {
@@ -174,6 +178,9 @@ func (w *Writer) keepCurrent(ctx context.Context, t *task, p part) error {
 		})
 		if errors.Is(err, fs.ErrNotExist) {
 			return err
+		}
+		if _, isIO := errors.AsType[*fs.PathError](err); isIO && platform.IsDiskFull(err) {
+			w.refused.Store(true)
 		}
 		if err != nil { // a retry reads and encrypts the same data again
 			concurrency.Sleep(ctx, min(writeInterval+10*time.Since(start), hangTimeout))

@@ -3,6 +3,7 @@ package blobsync
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
@@ -25,6 +26,10 @@ func (r *Replicator) Uploads() (ids []blob.ID, err error) {
 	})
 	return ids, err
 }
+
+// RecentUploads returns the blobs that a replica keeps for [Config.KeepUploads], with the times of their acknowledgments.
+// An upload is added here before it leaves [Replicator.Uploads]. Erased and purged content is removed from both.
+func (r *Replicator) RecentUploads() (map[blob.ID]time.Time, error) { return r.tasks.pins.list() }
 
 // Import stores a replica's upload that did not arrive over a connection, and waits until a majority of the masters
 // has it. It ignores content that no record and no edit in review needs, and reports whether the blob is new at this

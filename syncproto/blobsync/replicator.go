@@ -47,7 +47,7 @@ func New(cfg Config) *Replicator {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	r := &Replicator{cfg: cfg}
 	r.tasks.all, r.tasks.outbox = map[taskKey]*task{}, outbox(filepath.Join(string(cfg.Dir), "outbox"))
-	r.tasks.pins = pinDir(filepath.Join(string(cfg.Dir), "pinned"))
+	r.tasks.pins.dir = filepath.Join(string(cfg.Dir), "pinned")
 	r.inbox.r, r.inbox.open = r, map[blob.ID]*incoming{}
 	r.tracker.r, r.tracker.sweepNeeded, r.tracker.busy = r, make(chan struct{}, 1), make(chan struct{}, 1)
 	return r

@@ -38,6 +38,7 @@ type sweep struct {
 	erased     map[crm.RecordID]bool // has every record that can have a blob
 	inReview   map[blob.ID]bool      // of the stored blobs without a reference
 	policy     policy
+	offline    bool // the masters may have been lost, so no pin expires
 	resendable func() (map[crm.RecordID]bool, error)
 }
 
@@ -48,7 +49,7 @@ func (k *tracker) sweep(ctx context.Context) error {
 	if err != nil || before.Rev == 0 {
 		return cmp.Or[error](err, errIncomplete)
 	}
-	s := &sweep{r: k.r, resendable: sync.OnceValues(k.r.cfg.Resendable)}
+	s := &sweep{r: k.r, offline: len(before.Peers) == 0, resendable: sync.OnceValues(k.r.cfg.Resendable)}
 	if err := s.listBlobs(ctx, before.Timeline); err != nil {
 		return err
 	}
@@ -273,7 +274,7 @@ func (s *sweep) confirmUnused(ctx context.Context, ids []blob.ID) (unused []blob
 // that every file can be opened. Blobs that the node must keep do not count.
 func (s *sweep) evict(ctx context.Context) error {
 	pinned, err := s.r.tasks.pins.prune(func(id blob.ID, pinnedAt time.Time) bool {
-		return s.r.IsLocal(id) && (s.r.cfg.age(pinnedAt) < s.r.cfg.KeepUploads || s.uploads[id] != nil)
+		return s.r.IsLocal(id) && (s.offline || s.r.cfg.age(pinnedAt) < s.r.cfg.KeepUploads || s.uploads[id] != nil)
 	})
 	if err != nil {
 		return err

@@ -109,6 +109,28 @@ func TestSecondCopy_DiskDestroyed(t *testing.T) {
 	}
 }
 
+func TestSecondCopy_SyncedFilesMakeRoom(t *testing.T) {
+	disk := mountTmpfs(t, "16m")
+	c, files := startOfflineWithCopy(t, disk)
+	hq, branch := c.Masters[0], c.Replicas[0]
+	want := func(count int) {
+		t.Helper()
+		awaitCopy(files, branch, api.CopyCurrent, "")
+		if copied, err := filepath.Glob(disk + "/*/2-files/*.tpc"); len(copied) != count {
+			t.Fatalf("got %v, %v, want %d files", copied, err, count)
+		}
+	}
+	must(t, hq.Start())
+	for range 3 {
+		must(t, files.attach(branch, 3<<20))
+	}
+	files.awaitUploaded(branch)
+	want(3)
+	must(t, hq.Stop())
+	must(t, files.attach(branch, 8<<20))
+	want(2)
+}
+
 // TestSecondCopy_BadDisk keeps saving while the second disk is too small for a file, is read-only, and hangs.
 func TestSecondCopy_BadDisk(t *testing.T) {
 	ctx, disk := t.Context(), mountTmpfs(t, "2m")
