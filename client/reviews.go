@@ -94,7 +94,7 @@ func (r Reviews) ApplyRemedy(ctx context.Context, id, action, record string, w W
 // Apply closes a review item by applying its parked or rejected edit again. The values in fields override
 // those of the edit for the affected record.
 func (r Reviews) Apply(ctx context.Context, id string, fields api.Fields, w Wait) (MutationResult, error) {
-	body := map[string]any{"action": "apply", "fields": fields}
+	body := api.ResolveRequest{Action: "apply", Fields: fields}
 	return r.c.sendMutation(ctx, request{method: "POST", path: path("reviews", id, "resolve"), query: w.query(), body: body})
 }
 

@@ -434,6 +434,40 @@ func TestDispute_NewRuleIsOneItemPerRecord(t *testing.T) {
 	})
 }
 
+func (c *reviewTest) forbid(name, condition string) string {
+	return c.hq.Create(c.T, "rule", api.Fields{"name": name, "entity": "account", "kind": "validation",
+		"expression": "!(" + condition + ")", "message": "no"})
+}
+
+func TestDispute_RetryKeepsLaterValues(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		local, remote, corrected, twice := c.account("Local"), c.account("Remote"), c.account("Corrected"), c.account("Twice")
+		var rules []string
+		c.offline(func() {
+			for _, id := range []string{local, remote, corrected, twice} {
+				c.branch.Patch(c.T, "account", id, api.Fields{"rating": "hot", "description": "first"})
+			}
+			c.set(c.branch, local, "description", "later")
+			c.set(c.branch, corrected, "description", "later")
+			c.set(c.branch, twice, "description", "second")
+			c.set(c.hq, remote, "description", "hq")
+			rules = []string{c.forbid("a", `rating == "hot"`), c.forbid("b", `description == "second"`)}
+		})
+		for _, rule := range rules {
+			c.hq.Patch(c.T, "rule", rule, api.Fields{"active": false})
+		}
+		c.branch.Sync(c.T, c.hq)
+		servertest.PassTime(time.Second)
+		for _, item := range slices.Backward(openDisputes(c.T, c.manager.Client, 5)) {
+			fields := map[string]api.Fields{corrected: {"description": "typed"}}[item.Record]
+			c.ok(c.reviews.Apply(c.Context(), item.ID, fields, 0))
+		}
+		c.wantState("Corrected=typed Local=later Remote=first Twice=second; 1 open")
+		c.want(string(openDisputes(c.T, c.hq.Client, 1)[0].Lost.Value), `"hq"`)
+		c.hq.WantCount(c.T, "account", `rating == "hot"`, 4)
+	})
+}
+
 func TestDispute_ChangedFieldIsOneItem(t *testing.T) {
 	runReviewTest(t, func(c *reviewTest) {
 		setOptions := func(options string) {
@@ -517,5 +551,47 @@ func TestDispute_ErasureReachesEveryEntry(t *testing.T) {
 		c.wantState("; 0 open")
 		c.hq.WantCount(c.T, "review", hasValue, 0)
 		c.branch.WantCount(c.T, "review", hasValue, 0)
+	})
+}
+
+func TestReviews_RestoredValueKeepsItsAuthor(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		hans, id := addColleague(c.T, c.hq, c.branch, "hans", "manager"), c.account("A")
+		must(c, hans.patch(c.T, "account", id, api.Fields{"description": "Hans"}))
+		c.offline(func() {
+			c.set(c.hq, id, "description", "mistake")
+			c.ok(c.hq.Client.Records().Undo(c.Context(), api.UndoRequest{}, 0))
+			c.set(c.branch, id, "description", "branch")
+		})
+		other := openDisputes(c.T, c.hq.Client, 1)[0].Others[0]
+		c.want(fmt.Sprintf("%s %s", other.Value, other.Actor), `"Hans" hans@example.com`)
+	})
+}
+
+func TestReviews_UndoIsNotALaterEdit(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		disputed, blocked := c.account("A"), c.account("B")
+		var mistakes []api.UndoRequest
+		var rule string
+		c.offline(func() {
+			c.branch.Patch(c.T, "account", blocked, api.Fields{"rating": "hot", "description": "first"})
+			c.set(c.branch, blocked, "description", "later")
+			c.set(c.branch, disputed, "description", "branch")
+			c.set(c.hq, disputed, "description", "hq")
+			for _, id := range []string{disputed, blocked} {
+				out, err := c.hq.Client.Records().Patch(c.Context(), "account", id, "", api.Fields{"description": "mistake"}, 0)
+				must(c, err)
+				mistakes = append(mistakes, api.UndoRequest{Node: out.Node, Seq: out.Seq})
+			}
+			rule = c.forbid("r", `rating == "hot"`)
+		})
+		for _, mistake := range mistakes {
+			c.ok(c.hq.Client.Records().Undo(c.Context(), mistake, 0))
+		}
+		c.hq.Patch(c.T, "rule", rule, api.Fields{"active": false})
+		c.wantState("A=hq B=later; 3 open")
+		c.reviews = c.hq.Client.Reviews() // the branch's history lacks the values that were replaced while it was offline
+		c.ok(c.reviews.Decide(c.Context(), c.preview(useBranch, "1 1 1 0")))
+		c.wantState("A=branch B=later; 0 open")
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/history"
 )
 
 // run commits the edits.
@@ -56,6 +57,9 @@ type reapplication struct {
 	before    map[crm.RecordRef]*crm.Record // each affected record before the first edit; nil if it was missing
 	applied   map[crm.EditID]bool           // the edits with which earlier requests applied entries of the dispute
 	checked   map[crm.RecordRef]bool        // the records that have passed checkTerritories
+
+	entered     map[crm.RecordRef]*crm.Record // the records in before, as returned by withEnteredStamps
+	corrections corrections                   // those of the current item
 }
 
 // next is the [app.Filler] that builds the edits one at a time.
@@ -88,6 +92,7 @@ func (r *reapplication) next(rd *app.Reader, ed *app.Edit) error {
 
 func (r *reapplication) plan(rd *app.Reader, named *crm.Record) (err error) {
 	r.planned, r.isDispute, r.before = true, crm.DisputeKindOf(named) != "", map[crm.RecordRef]*crm.Record{}
+	r.entered = map[crm.RecordRef]*crm.Record{}
 	if r.isDispute {
 		return r.planDispute(rd, named)
 	}
@@ -194,13 +199,14 @@ func keepAsDrafts(ops []crm.Op) {
 	}
 }
 
-// keepConflicts keeps an edit that was held for reasons other than its values from overwriting newer values. One that
+// keepConflicts keeps a held edit from overwriting newer values, except those that the reviewer corrected. One that
 // was entered later at the same branch stays. If another site changed it, the op gets its original base version back,
 // and conflicts as it would have if it had not been held.
 func (r *reapplication) keepConflicts(rd *app.Reader, ops []crm.Op) error {
 	item, kind := r.current, crm.DisputeKindOf(r.current)
 	isMoved := kind == crm.DisputeMoved || item.Value(crm.ReviewCode).Str() == string(crm.CodeTerritory)
-	if kind != crm.DisputeWork && !isMoved && !holdsImport(item) && !r.inBulk {
+	isBlocked := kind == crm.DisputeBlocked || kindOfEntry(item) == "parked" && !item.Value(crm.ReviewRule).IsNull()
+	if kind != crm.DisputeWork && !isBlocked && !isMoved && !holdsImport(item) {
 		return nil
 	}
 	originals, err := heldOps(rd, item)
@@ -220,7 +226,10 @@ func (r *reapplication) keepConflicts(rd *app.Reader, ops []crm.Op) error {
 		seen, parseErr := crm.ParseVersion(original.ETag)
 		for _, c := range cells {
 			j := slices.IndexFunc(op.Cells, func(in crm.Input) bool { return in.Field == c.Field })
+			f := cmp.Or(rd.Schema().EntityByID(op.Entity).FieldByID(c.Field), new(crm.Field))
+			_, isCorrected := r.corrections[original.Record][f.Name]
 			switch isLocal := c.Stamp.Node == node; {
+			case isCorrected:
 			case parseErr != nil, j < 0 && op.Kind != crm.OpDelete, c.Stamp.Rev <= seen.Rev, isLocal && c.Stamp.Seq < seq:
 			case isLocal && op.Kind == crm.OpPatch:
 				op.Cells[j].Value = c.Value
@@ -248,14 +257,48 @@ func (r *reapplication) otherCells(rd *app.Reader, op *crm.Op) ([]crm.Cell, erro
 		old := before.Cell(c.Field)
 		return old == nil || editOf(old.Stamp) != editOf(c.Stamp) || c.Stamp.Derived() || r.applied[editOf(c.Stamp)]
 	})
-	original, err := withOriginalStamps(rd, op.Ref()) // a change that was undone causes no conflict
+	if !known {
+		if r.entered[op.Ref()], err = withEnteredStamps(rd, rec); err != nil {
+			return nil, err
+		}
+	}
+	for i, c := range cells {
+		cells[i].Stamp = cmp.Or(r.entered[op.Ref()].Cell(c.Field), &c).Stamp
+	}
+	return cells, nil
+}
+
+// withEnteredStamps returns a copy of rec whose cells name the edits that first had their values, and not an undo that
+// brought a value back or a reviewer's edit that applied it.
+func withEnteredStamps(rd *app.Reader, rec *crm.Record) (*crm.Record, error) {
+	original, err := withOriginalStamps(rd, rec.Ref())
 	if err != nil {
 		return nil, err
 	}
-	for i, c := range cells {
-		cells[i].Stamp = cmp.Or(original.Cell(c.Field), &c).Stamp
+	out := original.Clone()
+	losing, err := history.LosingSteps(rd.Unscoped(), out)
+	if err != nil {
+		return nil, err
 	}
-	return cells, nil
+	for _, s := range losing { // an undo of the winning edit brings back the losing value
+		if c := out.Cell(s.Field); c != nil && c.Value.Equal(s.To) {
+			c.Stamp = s.Stamp
+		}
+	}
+	for entry, err := range crm.ReviewsAbout(rd.Unscoped(), rec.Ref()) {
+		if err != nil {
+			return nil, err
+		}
+		if entry.Value(crm.ReviewResolution).Str() != "apply" {
+			continue
+		}
+		for i := range out.Cells {
+			if s := &out.Cells[i].Stamp; s.Edit() == entry.Cell(crm.ReviewResolution).Stamp.Edit() {
+				s.Node, s.Seq = nodeOfEntry(entry), crm.Seq(entry.Value(crm.ReviewSeq).Int())
+			}
+		}
+	}
+	return out, nil
 }
 
 // explain extends the error of a dependent edit to say which item failed and that the requested item was

@@ -190,7 +190,7 @@ type ResolveInput struct {
 // Resolve closes a review item. It is an ordinary edit based on this node's current record versions, and
 // the item closes only if the edit is accepted. Applying an item also applies the items that depend on it.
 func Resolve(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, error) {
-	if in.Body.Fields != nil && in.Body.Action != "apply" {
+	if (in.Body.Fields != nil || in.Body.Rows != nil) && in.Body.Action != "apply" {
 		return app.Written{}, app.Invalid("fields", "fields can be set only with the apply action")
 	}
 	if in.Body.Value != "" && in.Body.Action != "use_other" {
@@ -199,11 +199,14 @@ func Resolve(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, er
 	if in.Body.Action != "apply" {
 		return closeItem(ctx, c, in)
 	}
-	return applyItem(ctx, c, &reapplication{id: in.ID}, maps.Collect(in.Body.Fields.JSON()))
+	return applyItem(ctx, c, &reapplication{id: in.ID}, in.Body)
 }
 
-// applyItem runs r with the edits of its entries. fields are corrections of the record that the item shows.
-func applyItem(ctx context.Context, c *app.Call, r *reapplication, fields map[string]json.RawMessage) (app.Written, error) {
+// corrections are the values that a reviewer enters in place of those of a held edit, by record ID.
+type corrections map[string]api.Fields
+
+// applyItem runs r with the edits of its entries, and the corrections in req.
+func applyItem(ctx context.Context, c *app.Call, r *reapplication, req api.ResolveRequest) (app.Written, error) {
 	var corrected string // the record that gets the fields
 	r.resolve = func(rd *app.Reader, id crm.RecordID, ed *app.Edit) error {
 		_, entry, err := app.LiveRecord(rd.Reader, "review", id)
@@ -212,20 +215,25 @@ func applyItem(ctx context.Context, c *app.Call, r *reapplication, fields map[st
 		}
 		isBlocked, subject := crm.DisputeKindOf(entry) == crm.DisputeBlocked, entry.Value(crm.ReviewRecord).Str()
 		isShown := isBlocked && corrected == "" || !isBlocked && id == r.id
+		r.corrections = corrections{}
 		if isShown {
 			corrected = subject
+			maps.Copy(r.corrections, req.Rows)
 		}
 		savesAgain := isBlocked && subject == corrected && indexOfSave(parseReviewOps(entry.Value(crm.ReviewOps).Str()), subject) >= 0
-		if isShown || savesAgain {
-			return buildApplyEdit(rd, entry, fields, ed)
+		if (isShown || savesAgain) && len(req.Fields) > 0 {
+			if req.Rows[subject] != nil {
+				return app.Invalid("rows", "set either fields or rows for a record, not both")
+			}
+			r.corrections[subject] = req.Fields
 		}
-		return buildApplyEdit(rd, entry, nil, ed)
+		return buildApplyEdit(rd, entry, r.corrections, ed)
 	}
 	return r.run(ctx, c)
 }
 
-// buildApplyEdit builds the edit that applies and closes an entry. fields are corrections of the entry's record.
-func buildApplyEdit(rd *app.Reader, entry *crm.Record, fields map[string]json.RawMessage, ed *app.Edit) error {
+// buildApplyEdit builds the edit that applies and closes an entry.
+func buildApplyEdit(rd *app.Reader, entry *crm.Record, corrected corrections, ed *app.Edit) error {
 	item, err := reviewOf(rd, entry)
 	switch {
 	case err != nil:
@@ -235,8 +243,10 @@ func buildApplyEdit(rd *app.Reader, entry *crm.Record, fields map[string]json.Ra
 	case len(item.Actions) == 0:
 		return rd.PrecheckOps([]crm.Op{closingOp(rd, entry, "dismiss")}) // the error explains why there are no actions
 	}
-	if err := overrideRejectedFields(rd.Schema(), &item, fields); err != nil {
-		return err
+	for _, record := range slices.Sorted(maps.Keys(corrected)) {
+		if err := overrideRejectedFields(rd.Schema(), &item, record, corrected[record]); err != nil {
+			return err
+		}
 	}
 	if err := reapplyRejectedOps(rd, item, ed); err != nil {
 		return err
@@ -306,15 +316,11 @@ func planClosing(rd *app.Reader, in ResolveInput) ([]crm.Request, error) {
 	return d.closingEdits(rd, in.Body.Action, "", ops)
 }
 
-// overrideRejectedFields sets the given fields in the rejected op that creates or patches the item's
-// record.
-func overrideRejectedFields(schema *crm.Schema, item *api.ReviewItem, fields map[string]json.RawMessage) error {
-	if len(fields) == 0 {
-		return nil
-	}
-	i := indexOfSave(item.Ops, item.Record)
+// overrideRejectedFields sets the given fields in the rejected op that creates or patches the record.
+func overrideRejectedFields(schema *crm.Schema, item *api.ReviewItem, record string, fields api.Fields) error {
+	i := indexOfSave(item.Ops, record)
 	if i < 0 {
-		return app.Invalid("fields", "the rejected edit sets no fields of %s %s; apply it without changes", item.Entity, item.Record)
+		return app.Invalid("fields", "the rejected edit sets no fields of %s %s; apply it without changes", item.Entity, app.Truncate(record))
 	}
 	e, err := app.EntityOf(schema, item.Ops[i].Entity)
 	if err != nil {
@@ -328,7 +334,7 @@ func overrideRejectedFields(schema *crm.Schema, item *api.ReviewItem, fields map
 	if item.Ops[i].Fields == nil {
 		item.Ops[i].Fields = map[string]json.RawMessage{}
 	}
-	maps.Copy(item.Ops[i].Fields, fields)
+	maps.Insert(item.Ops[i].Fields, fields.JSON())
 	return nil
 }
 

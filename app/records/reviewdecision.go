@@ -34,6 +34,7 @@ type bulkDecision struct {
 	id        string // a time-ordered UUID, followed by a period and the site if there is one
 	site      string // "": dismiss the items
 	overwrite bool   // also replace values that were edited after their conflict
+	named     bool   // the caller chose the item by its ID
 }
 
 func parseDecision(id string) (bulkDecision, error) {
@@ -60,6 +61,8 @@ type PreviewDecisionInput struct {
 	Use       string `query:"use" doc:"The site whose values win, or headoffice"`
 	Dismiss   bool   `query:"dismiss" doc:"Instead of use: close the items without changing any record"`
 	Overwrite bool   `query:"overwrite" doc:"Also replace values that were edited again after their conflict"`
+
+	Item crm.RecordID `query:"item" doc:"Only the item with this ID. It may be the work of a user who lost access, if dismiss is set"`
 }
 
 // PreviewDecision shows what a bulk decision would do to every open item that matches a filter. It changes nothing.
@@ -67,7 +70,7 @@ func PreviewDecision(ctx context.Context, c *app.Call, in PreviewDecisionInput) 
 	if in.Dismiss == (in.Use != "") {
 		return api.ReviewPreview{}, app.Invalid("use", "set either use, to the site whose values win, or dismiss")
 	}
-	b := bulkDecision{id: c.App.NewID().String(), overwrite: in.Overwrite}
+	b := bulkDecision{id: c.App.NewID().String(), overwrite: in.Overwrite, named: !in.Item.IsZero()}
 	plans, err := app.Query(ctx, c, func(rd *app.Reader) ([]*itemPlan, error) { return b.planAll(&reviewQueue{Reader: rd}, in) })
 	if err != nil {
 		return api.ReviewPreview{}, err
@@ -123,7 +126,7 @@ func Decide(ctx context.Context, c *app.Call, in api.ReviewDecisionRequest) (api
 			return out, err
 		}
 	}
-	b.overwrite = true // a token covers the value that it replaces
+	b.overwrite, b.named = true, true // a token names its item, and covers the value that it replaces
 	q := new(reviewQueue)
 	for i, token := range in.Tokens {
 		err := runPlan(ctx, c, q, ids[i], &out, func(d *dispute, p *itemPlan) error {
@@ -161,7 +164,7 @@ func runPlan(ctx context.Context, c *app.Call, q *reviewQueue, id crm.RecordID, 
 	}
 	for i := 0; i < len(p.edits) && p.Reason == "" && err == nil; i++ {
 		if p.retries {
-			_, err = applyItem(ctx, c, &reapplication{id: id, inBulk: true}, nil)
+			_, err = applyItem(ctx, c, &reapplication{id: id, inBulk: true}, api.ResolveRequest{})
 		} else {
 			_, err = c.Commit(ctx, p.edits[i])
 		}
@@ -186,6 +189,9 @@ func (b *bulkDecision) planAll(q *reviewQueue, in PreviewDecisionInput) (plans [
 	}
 	items, err := q.find("open", in.ReviewFilter)
 	for _, item := range items {
+		if b.named && !slices.ContainsFunc(item.entries, func(entry *crm.Record) bool { return entry.ID == in.Item }) {
+			continue
+		}
 		d, err := q.dispute(item.entries)
 		if err != nil {
 			return nil, err
@@ -207,14 +213,19 @@ func (b *bulkDecision) plan(q *reviewQueue, d *dispute, p *itemPlan) (err error)
 		}
 		p.Title = cmp.Or(title, p.Title)
 	}
-	action := "keep_current"
-	switch {
-	case crm.DisputeKindOf(d.entries[0]) == crm.DisputeWork:
+	if crm.DisputeKindOf(d.entries[0]) == crm.DisputeWork {
 		work, err := summarizeWork(q.Reader, d.entries)
 		if err != nil {
 			return err
 		}
-		p.ReviewEffect = api.ReviewEffect{Item: p.Item, Title: work.Name, Reason: skipIndividual}
+		p.ReviewEffect = api.ReviewEffect{Item: p.Item, Title: work.Name}
+		if !b.named || b.site != "" {
+			p.Reason = skipIndividual
+			return nil
+		}
+	}
+	action := "keep_current"
+	switch {
 	case b.site == "":
 		action, p.irreversible = "dismiss", holdsFile(q.Schema(), d.entries)
 		if kind := kindOfEntry(d.entries[0]); kind == "parked" || kind == "rejected" {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -25,7 +26,7 @@ type dispute struct {
 
 	current *api.ReviewValue  // nil unless there is a field and a live record
 	others  []api.ReviewValue // the other values of the field, latest first
-	edited  bool              // current is none of the disputed values
+	edited  bool              // current is none of the disputed values, nor an earlier one that an undo restored
 }
 
 // ReviewValuesInput is the input of ListReviewValues.
@@ -91,9 +92,16 @@ func (q *reviewQueue) dispute(entries []*crm.Record) (d *dispute, err error) {
 	if d.field = e.Field(newest(entries).Value(crm.ReviewField).Str()); d.field == nil {
 		return d, nil
 	}
+	restored, err := d.restoredStamps(q.Reader)
+	if err != nil {
+		return nil, err
+	}
 	for _, entry := range slices.Backward(entries) {
 		for _, f := range []crm.FieldID{crm.ReviewLost, crm.ReviewKept} {
 			if side := parseConflictSide(entry.Value(f).Str()); side != nil {
+				if s, ok := restored[digestOf(side.Actor, cmp.Or(side.At, new(time.Time)).UnixMilli())]; ok {
+					side.Actor, side.Node, side.At = s.Actor, s.Node, new(s.HLC.Time())
+				}
 				d.others = append(d.others, q.value(*side))
 			}
 		}
@@ -112,6 +120,36 @@ func (q *reviewQueue) dispute(entries []*crm.Record) (d *dispute, err error) {
 		return repeated
 	})
 	return d, nil
+}
+
+// restoredStamps maps each undo of the field, by the digest of its actor and time, to the edit whose value it brought back.
+func (d *dispute) restoredStamps(rd *app.Reader) (map[string]crm.Stamp, error) {
+	if d.record == nil {
+		return nil, nil
+	}
+	unscoped := rd.Unscoped()
+	state, err := unscoped.Record(d.record.Entity, d.record.ID)
+	if err != nil || state.UndoLog() == "" {
+		return nil, err
+	}
+	past, err := unscoped.History(state)
+	out, undos := map[string]crm.Stamp{}, map[crm.Stamp][]crm.Cell{} // the cells of the undos, by their original stamp
+	for ; state.Cell(d.field.ID) != nil; state, past = state.BeforeLastChange(past[0]), past[1:] {
+		cell := state.Cell(d.field.ID)
+		for _, undo := range undos[cell.Stamp] {
+			if undo.Value.Equal(cell.Value) { // otherwise it brought back the losing value of a conflict
+				out[digestOf(undo.Stamp.Actor, undo.Stamp.HLC.Millis())] = cell.Stamp
+			}
+		}
+		if len(past) == 0 {
+			break
+		}
+		if log := state.Cell(crm.FieldUndone); log != nil && log.Stamp.Rev >= cell.Stamp.Rev && cell.Stamp == state.Stamp {
+			original := history.WithOriginalStamps(state, past).Cell(d.field.ID).Stamp
+			undos[original] = append(undos[original], *cell)
+		}
+	}
+	return out, err
 }
 
 func latestValueFirst(a, b api.ReviewValue) int { return b.At.Compare(a.At) }
@@ -140,7 +178,9 @@ func (q *reviewQueue) setCurrent(d *dispute) error {
 	if i >= 0 {
 		current = d.others[i]
 	}
-	d.current, d.edited = &current, i < 0 && !newest(d.entries).Value(crm.ReviewKept).IsNull()
+	wasRestored := cell.Stamp != cmp.Or(d.record.Cell(d.field.ID), cell).Stamp
+	isOlder := wasRestored && cell.Stamp.Rev < d.entries[0].Cell(crm.FieldCreatedAt).Stamp.Rev
+	d.current, d.edited = &current, i < 0 && !isOlder && !newest(d.entries).Value(crm.ReviewKept).IsNull()
 	return nil
 }
 

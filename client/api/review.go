@@ -116,6 +116,8 @@ type ResolveRequest struct {
 	Record string `json:"record,omitempty" doc:"With a remedy: ID of its record. Required if several remedies have the action"`
 	Fields Fields `json:"fields,omitempty" doc:"With apply: field values that override those of the rejected edit"`
 
+	Rows map[string]Fields `json:"rows,omitempty" doc:"With apply: like fields, by record ID, for an edit of several records such as an import"`
+
 	Value   string `json:"value,omitempty" doc:"With use_other: ID of the value to restore; by default, the last one that lost"`
 	Current string `json:"current,omitempty" doc:"With use_other or keep_current: ID of the current value. The request fails if that has changed"`
 }

@@ -1,3 +1,6 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import type { Locator } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
 import { axeViolations, signIn, test } from "./browser";
@@ -158,6 +161,10 @@ test("a manager accepts a dismissed user's work, completes a blocked edit, and i
   const added = crypto.randomUUID();
   await save("sydney", "create", "account", added, { name: "Quay Stores" });
   await save("sydney", "create", "order", crypto.randomUUID(), { account: added, order_date: "2026-03-02" });
+  const dir = await mkdtemp(join(tmpdir(), "reviews"));
+  onTestFinished(() => rm(dir, { recursive: true }));
+  await writeFile(join(dir, "fair.csv"), "external_id,name\nF1,Keel\nF2,Mast\n");
+  await cluster.run("sydney", "import", "account", join(dir, "fair.csv"));
   const rule = ["--entity", "account", "--field", "email", "--expression", "has(email)", "--message", "Enter one"];
   await cluster.run("m1", "schema", "rule", "add", "email", ...rule);
   await save("m1", "patch", "order", order, { status: "confirmed" }); // it cannot become open again
@@ -180,8 +187,19 @@ test("a manager accepts a dismissed user's work, completes a blocked edit, and i
     .getByText(/^ORD-.* · Quay Stores/)
     .waitFor();
   await page.getByRole("button", { name: "Cancel" }).click();
+  await card.getByRole("button", { name: "Discard this work" }).click();
+  await page.getByRole("alert", { name: "will not be saved" }).waitFor();
+  await page.getByRole("button", { name: "Resolve 1 item" }).click();
+  await card.waitFor({ state: "detached" });
+  await page.getByRole("button", { name: "Undo", exact: true }).click();
   await card.getByRole("button", { name: "Accept this work" }).click();
   await card.waitFor({ state: "detached" });
+  const imported = page.getByRole("article").filter({ hasText: "Keel" });
+  for (const name of ["Keel", "Mast"])
+    await imported.getByLabel(`${name} · Email`).fill(`info@${name.toLowerCase()}.example`);
+  await imported.getByRole("button", { name: "Retry edit" }).click();
+  await imported.waitFor({ state: "detached" });
+  expect(await cluster.list("sydney", "account", 'name == "Mast" && email == "info@mast.example"')).toHaveLength(1);
   const blocked = page.getByRole("article", { name: "Email: Enter one" });
   await blocked.getByRole("textbox", { name: "Email" }).fill("quay@example.com");
   expect(await blocked.textContent()).not.toContain("Not available");

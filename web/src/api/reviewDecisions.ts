@@ -8,11 +8,13 @@ type Preview = Api["ReviewPreview"];
 
 export type Effect = Api["ReviewEffect"];
 
+export type DecisionFilter = ReviewFilter & { item?: string };
+
 type DecisionResult = Api["ReviewDecisionResult"];
 
 // useDecisionPreview previews a decision in favor of a site or, without one, the dismissal of the items. It is never
 // refreshed, so that the user confirms what they have read.
-export const useDecisionPreview = (filter: ReviewFilter, site: string, overwrite: boolean) =>
+export const useDecisionPreview = (filter: DecisionFilter, site: string, overwrite: boolean) =>
   useQuery({
     queryKey: ["review preview", filter, site, overwrite],
     queryFn: ({ signal }) =>

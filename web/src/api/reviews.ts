@@ -91,10 +91,13 @@ export const useOrdersAwaitingApproval = () =>
       ).items,
   });
 
+type Values = Record<string, unknown>;
+
 export const useResolveReview = (id: string) =>
   useMutation({
-    mutationFn: (body: Omit<Api["ResolveRequest"], "fields"> & { fields?: Record<string, unknown> }) =>
-      api.post("/reviews/{id}/resolve", { path: { id }, body }),
+    mutationFn: (
+      body: Omit<Api["ResolveRequest"], "fields" | "rows"> & { fields?: Values; rows?: Record<string, Values> },
+    ) => api.post("/reviews/{id}/resolve", { path: { id }, body }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "review"] }),
   });
 

@@ -1,8 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Checkbox, Group, Progress, Stack, Text } from "@mantine/core";
 import { useState } from "react";
-import { useDecide, useDecisionPreview } from "../../api/reviewDecisions";
-import type { ReviewFilter } from "../../api/reviews";
+import { type DecisionFilter, useDecide, useDecisionPreview } from "../../api/reviewDecisions";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FormDialog } from "../../ui/form/FormDialog";
 import { RowsSkeleton } from "../../ui/Panel";
@@ -11,7 +10,7 @@ import { HeldRecords } from "./HeldRecords";
 import { decisionLabel } from "./labels";
 
 interface Props {
-  filter: ReviewFilter;
+  filter: DecisionFilter;
   site: string; // "" dismisses the items
   onClose: () => void;
 }
@@ -24,7 +23,11 @@ export default function DecisionDialog({ filter, site, onClose }: Props) {
   const decide = useDecide(setPercent);
   const result = decide.data;
   return (
-    <FormDialog title={decisionLabel(site)} width={820} onClose={() => decide.isPending || onClose()}>
+    <FormDialog
+      title={filter.item ? i18n.t("Discard this work") : decisionLabel(site)}
+      width={820}
+      onClose={() => decide.isPending || onClose()}
+    >
       <Stack>
         {!preview && !error && <RowsSkeleton />}
         {result && (

@@ -32,7 +32,8 @@ export function Decisions() {
               <Group key={decision.id} justify="space-between" gap="xs">
                 <div>
                   <Text>
-                    {decisionLabel(decision.use ?? "")} · {i18n.t("Items closed: {n, number}", { n: decision.items })}
+                    {decision.use ? decisionLabel(decision.use) : i18n.t("Dismiss")} ·{" "}
+                    {i18n.t("Items closed: {n, number}", { n: decision.items })}
                   </Text>
                   <Origin actor={decision.by} at={decision.at} />
                 </div>

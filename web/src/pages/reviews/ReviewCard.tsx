@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { Badge, Button, Card, Group, Stack, Text } from "@mantine/core";
-import { useState } from "react";
+import { lazy, Suspense, useState } from "react";
 import { useEntity, useItem } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import { type ReviewAction, type ReviewItem, useResolveReview } from "../../api/reviews";
@@ -9,10 +9,13 @@ import { Input } from "../../ui/Input";
 import { type InputValue, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
 import { AnchorLink } from "../../ui/links";
 import { inGroup } from "../../ui/stages";
-import { actionLabel, describeReview, kindLabel, rejectedField } from "./labels";
+import { actionLabel, describeReview, holdsWork, kindLabel, rejectedField } from "./labels";
 import { OfflineWork } from "./OfflineWork";
 import { Remedies } from "./Remedies";
+import { RowInputs } from "./RowInputs";
 import { HeldOps, Origin, Values } from "./Values";
+
+const DecisionDialog = lazy(() => import("./DecisionDialog"));
 
 // ReviewCard shows one review item and its actions.
 export function ReviewCard({ item }: { item: ReviewItem }) {
@@ -25,6 +28,11 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
       : undefined;
   const submittedFields = item.ops?.find((op) => op.record === item.record)?.fields ?? {};
   const [typed, setTyped] = useState<InputValue>();
+  const [typedRows, setTypedRows] = useState<Record<string, InputValue>>({});
+  const [discarding, setDiscarding] = useState(false);
+  const rows =
+    item.ops?.filter(({ op, entity }) => entity === item.entity && (op === "create" || op === "patch")) ?? [];
+  const hasRows = item.intent?.endsWith(".import") && rows.some((row) => row.record !== item.record);
   const record = useItem(item.entity ?? "", (invalidField?.within && item.title && item.record) || "").data;
   const needsChoice = item.kind === "parked" && item.code === "invalid" && invalidField?.source !== undefined; // the submitted setting is gone
   const value =
@@ -43,14 +51,14 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
   // A later save may have supplied the value that the first one lacks.
   const sendsValue =
     typed !== undefined || (item.code === "rule" && item.dependents && value && invalidField?.kind !== "encrypted");
-  const applyAction = (action: ReviewAction) =>
-    resolve.mutate({
-      action,
-      fields:
-        invalidField && action === "apply" && sendsValue
-          ? { [invalidField.name]: toApiValue(invalidField, value) }
-          : undefined,
-    });
+  const applyAction = (action: ReviewAction) => {
+    if (action === "dismiss" && holdsWork(item)) return setDiscarding(true);
+    if (action !== "apply" || !invalidField) return resolve.mutate({ action });
+    const toFields = (input: InputValue) => ({ [invalidField.name]: toApiValue(invalidField, input) });
+    if (!hasRows) return resolve.mutate({ action, fields: sendsValue ? toFields(value) : undefined });
+    const corrected = Object.entries(typedRows).map(([id, input]) => [id, toFields(input)]);
+    resolve.mutate({ action, rows: Object.fromEntries(corrected) });
+  };
   return (
     <Card component="article" withBorder data-item={item.id} tabIndex={-1} aria-label={description}>
       <Stack gap="sm">
@@ -75,13 +83,19 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
         {field && (item.kept || item.lost) && <Values item={item} field={field} />}
         {item.work && <OfflineWork work={item.work} />}
         {item.kind !== "duplicate" && <HeldOps ops={item.ops ?? []} />}
-        {invalidField && actions.includes("apply") && (
+        {invalidField && actions.includes("apply") && hasRows && entity && (
+          <RowInputs entity={entity} field={invalidField} rows={rows} typed={typedRows} onChange={setTypedRows} />
+        )}
+        {invalidField && actions.includes("apply") && !hasRows && (
           <Input
             field={inGroup(invalidField, { ...record, ...submittedFields })}
             value={value}
             onChange={setTyped}
             error={typed === undefined ? "" : validateInput(invalidField, typed)}
           />
+        )}
+        {item.kind === "parked" && (item.rule || item.work) && item.ops?.some(({ op }) => op === "patch") && (
+          <Text size="sm">{i18n.t("Values that were entered later at the same branch are kept.")}</Text>
         )}
         <Remedies item={item} />
         {item.dependents && !item.work && actions.includes("apply") ? (
@@ -104,7 +118,7 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
                 size="xs"
                 variant={choice === choices[0] && item.kind !== "duplicate" && !item.remedies ? "filled" : "default"}
                 loading={resolve.isPending && resolve.variables.action === choice}
-                disabled={resolve.isPending || (choice === "apply" && needsChoice && !value)}
+                disabled={resolve.isPending || (choice === "apply" && needsChoice && !hasRows && !value)}
                 onClick={() => applyAction(choice)}
               >
                 {actionLabel(choice, item)}
@@ -113,6 +127,9 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
           </Group>
         )}
       </Stack>
+      <Suspense>
+        {discarding && <DecisionDialog filter={{ item: item.id }} site="" onClose={() => setDiscarding(false)} />}
+      </Suspense>
     </Card>
   );
 }

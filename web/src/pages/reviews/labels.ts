@@ -217,13 +217,17 @@ export function kindLabel(kind: ReviewItem["kind"]): string {
   }
 }
 
+// holdsWork reports whether dismissing the item would discard a new record, or more than one edit.
+export const holdsWork = ({ kind, work, dependents, ops }: ReviewItem) =>
+  (kind === "parked" || kind === "rejected") && Boolean(work || dependents || ops?.some(({ op }) => op === "create"));
+
 export function actionLabel(action: ReviewAction, item: ReviewItem): string {
   const { kind } = item;
   if (kind === "duplicate" && action === "apply") return isMerged(item) ? i18n.t("Unmerge") : i18n.t("Merge");
   if (kind === "duplicate" && action === "dismiss") return isMerged(item) ? i18n.t("Keep merged") : i18n.t("Keep both");
   if (item.work) return action === "apply" ? i18n.t("Accept this work") : i18n.t("Discard this work");
   if (action === "apply") return kind === "rejected" ? i18n.t("Save again") : i18n.t("Retry edit");
-  if (kind === "parked" && item.dependents) return i18n.t("Discard this work");
+  if (holdsWork(item)) return i18n.t("Discard this work");
   return kind === "alert" || kind === "notice" ? i18n.t("Acknowledge") : i18n.t("Dismiss");
 }
 
