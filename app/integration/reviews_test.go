@@ -361,9 +361,50 @@ func TestReviewDecision_RetriesBlockedEdits(t *testing.T) {
 		c.preview(useBranch, "0 0 0 3")
 		c.hq.Patch(c.T, "rule", rule, api.Fields{"active": false})
 		c.branch.Sync(c.T, c.hq)
-		c.preview(useHeadOffice, "0 0 0 3")
+		c.want(c.preview(useHeadOffice, "0 0 0 3").Skipped.Items[0].Reason, "this edit was made at another site; choose that site to retry it")
 		c.want(c.outcome(c.reviews.Decide(c.Context(), c.preview(useBranch, "0 3 0 0"))), "3")
 		c.wantState("A=bad B=later C=bad; 0 open")
+		c.hq.WantCount(c.T, "payment", "", 1)
+	})
+}
+
+func TestReviewDecision_RetriesBlockedImport(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		var rule string
+		c.offline(func() {
+			rows := "external_id,name,description\n1,A,bad\n2,B,bad\n3,C,bad\n"
+			servertest.ImportAs(c.T, c.branch.Jobs(), "mia@example.com", api.ImportSpec{Entity: "account"}, rows)
+			c.set(c.branch, c.list(c.branch, "account", `name == "C"`)[0].ID, "description", "later")
+			rule = c.forbid("r", `description == "bad"`)
+		})
+		batch := openDisputes(c.T, c.manager.Client, 2)[0]
+		for _, reviews := range []client.Reviews{c.reviews, c.hq.Client.Reviews()} {
+			_, err := reviews.Apply(c.Context(), batch.ID, api.Fields{"description": "good"}, 0)
+			if !strings.Contains(fmt.Sprint(err), `"B": account: no`) {
+				c.Errorf("got %v, want the name of the second row", err)
+			}
+		}
+		c.preview(useBranch, "0 0 0 2")
+		c.hq.Patch(c.T, "rule", rule, api.Fields{"active": false})
+		c.branch.Sync(c.T, c.hq)
+		c.want(c.outcome(c.reviews.Decide(c.Context(), c.preview(useBranch, "0 1 0 0"))), "1")
+		c.wantState("A=bad B=bad C=later; 0 open")
+	})
+}
+
+func TestReviews_DismissalCanBeUndone(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		c.offline(func() {
+			sellRope(c.T, c.manager, c.manager, c.manager.add(c.T, "account", api.Fields{"name": "Quay", "description": "bad"}))
+			c.forbid("r", `description == "bad"`)
+		})
+		item := openDisputes(c.T, c.manager.Client, 1)[0]
+		result, err := c.reviews.Resolve(c.Context(), item.ID, "dismiss", 0)
+		must(c, err)
+		c.wantState("; 0 open")
+		c.want(c.outcome(c.reviews.Undo(c.Context(), result.Items[0].Text("decision"))), "1")
+		c.ok(c.reviews.Apply(c.Context(), item.ID, api.Fields{"description": "good"}, 0))
+		c.wantState("Quay=good; 0 open")
 		c.hq.WantCount(c.T, "payment", "", 1)
 	})
 }

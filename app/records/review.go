@@ -208,17 +208,26 @@ type corrections map[string]api.Fields
 // applyItem runs r with the edits of its entries, and the corrections in req.
 func applyItem(ctx context.Context, c *app.Call, r *reapplication, req api.ResolveRequest) (app.Written, error) {
 	var corrected string // the record that gets the fields
+	var shown *crm.Record
+	var shownEdit crm.Request
 	r.resolve = func(rd *app.Reader, id crm.RecordID, ed *app.Edit) error {
 		_, entry, err := app.LiveRecord(rd.Reader, "review", id)
 		if err != nil {
 			return err
+		}
+		if shown == nil && len(req.Rows) > 0 {
+			if err := checkRows(rd, r.id, req.Rows); err != nil {
+				return err
+			}
 		}
 		isBlocked, subject := crm.DisputeKindOf(entry) == crm.DisputeBlocked, entry.Value(crm.ReviewRecord).Str()
 		isShown := isBlocked && corrected == "" || !isBlocked && id == r.id
 		r.corrections = corrections{}
 		if isShown {
 			corrected = subject
-			maps.Copy(r.corrections, req.Rows)
+		}
+		if len(req.Rows) > 0 && (isShown || isBlocked) {
+			r.corrections = rowsOf(parseReviewOps(entry.Value(crm.ReviewOps).Str()), req.Rows)
 		}
 		savesAgain := isBlocked && subject == corrected && indexOfSave(parseReviewOps(entry.Value(crm.ReviewOps).Str()), subject) >= 0
 		if (isShown || savesAgain) && len(req.Fields) > 0 {
@@ -227,9 +236,13 @@ func applyItem(ctx context.Context, c *app.Call, r *reapplication, req api.Resol
 			}
 			r.corrections[subject] = req.Fields
 		}
-		return buildApplyEdit(rd, entry, r.corrections, ed)
+		if err = buildApplyEdit(rd, entry, r.corrections, ed); isShown {
+			shown, shownEdit = entry, ed.Request
+		}
+		return err
 	}
-	return r.run(ctx, c)
+	out, err := r.run(ctx, c)
+	return out, nameRefusedRow(ctx, c, shown, shownEdit, err)
 }
 
 // buildApplyEdit builds the edit that applies and closes an entry.
@@ -313,7 +326,11 @@ func planClosing(rd *app.Reader, in ResolveInput) ([]crm.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	return d.closingEdits(rd, in.Body.Action, "", ops)
+	decision := ""
+	if in.Body.Action == "dismiss" && d.holdsEdits() { // so that it can be undone
+		decision = rd.App.NewID().String()
+	}
+	return d.closingEdits(rd, in.Body.Action, decision, ops)
 }
 
 // overrideRejectedFields sets the given fields in the rejected op that creates or patches the record.

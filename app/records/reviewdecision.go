@@ -20,6 +20,7 @@ import (
 const (
 	skipIndividual = "this item cannot be resolved in bulk; decide it separately"
 	skipOtherSites = "the chosen site entered none of the values"
+	skipOtherEdit  = "this edit was made at another site; choose that site to retry it"
 	skipUndone     = "the change from the chosen site was undone"
 	skipEdited     = "the value was edited again after the conflict"
 	skipOptOut     = "this would remove an opt-out; decide it separately"
@@ -51,6 +52,7 @@ type itemPlan struct {
 	ops          []crm.Op      // the changes of the item's record
 	edits        []crm.Request // ops, with the changes of the entries
 	discarded    []*crm.Record // the entries whose held edits will not be saved
+	dependents   []*crm.Record // the other items that a retry also applies
 	irreversible bool
 	retries      bool // the item's held edits are applied one by one; edits has only the first, for a trial
 }
@@ -62,13 +64,27 @@ type PreviewDecisionInput struct {
 	Dismiss   bool   `query:"dismiss" doc:"Instead of use: close the items without changing any record"`
 	Overwrite bool   `query:"overwrite" doc:"Also replace values that were edited again after their conflict"`
 
-	Item crm.RecordID `query:"item" doc:"Only the item with this ID. It may be the work of a user who lost access, if dismiss is set"`
+	Item crm.RecordID `query:"item" doc:"Instead of a filter: the ID of one item. It may be the work of a user who lost access, if dismiss is set"`
+}
+
+func (in PreviewDecisionInput) openItems(q *reviewQueue) ([]queuedItem, error) {
+	if in.Item.IsZero() {
+		return q.find("open", in.ReviewFilter)
+	}
+	entries, err := entriesUpTo(q.Reader, in.Item)
+	if err != nil || !isOpen(newest(entries)) {
+		return nil, err
+	}
+	return []queuedItem{{entries: entries}}, nil
 }
 
 // PreviewDecision shows what a bulk decision would do to every open item that matches a filter. It changes nothing.
 func PreviewDecision(ctx context.Context, c *app.Call, in PreviewDecisionInput) (api.ReviewPreview, error) {
 	if in.Dismiss == (in.Use != "") {
 		return api.ReviewPreview{}, app.Invalid("use", "set either use, to the site whose values win, or dismiss")
+	}
+	if !in.Item.IsZero() && in.ReviewFilter != (ReviewFilter{}) {
+		return api.ReviewPreview{}, app.Invalid("item", "set either item or a filter")
 	}
 	b := bulkDecision{id: c.App.NewID().String(), overwrite: in.Overwrite, named: !in.Item.IsZero()}
 	plans, err := app.Query(ctx, c, func(rd *app.Reader) ([]*itemPlan, error) { return b.planAll(&reviewQueue{Reader: rd}, in) })
@@ -78,7 +94,11 @@ func PreviewDecision(ctx context.Context, c *app.Call, in PreviewDecisionInput) 
 	none := api.ReviewEffects{Items: []api.ReviewEffect{}}
 	out := api.ReviewPreview{Decision: b.id, Tokens: []string{}, Changed: none, Irreversible: none, Discarded: none, Kept: none, Skipped: none}
 	var discarded []*crm.Record
+	included := map[string]bool{} // the items that are applied with an earlier one
 	for _, p := range plans {
+		if included[p.Item] {
+			continue
+		}
 		if err := p.skipIfRefused(p.try(ctx, c)); err != nil {
 			return out, err
 		}
@@ -100,6 +120,9 @@ func PreviewDecision(ctx context.Context, c *app.Call, in PreviewDecisionInput) 
 		case "":
 			out.Tokens = append(out.Tokens, b.token(p))
 			discarded = append(discarded, p.discarded...)
+			for _, entry := range p.dependents {
+				included[entry.ID.String()] = true
+			}
 		case skipEdited:
 			out.Edited++
 		}
@@ -187,11 +210,8 @@ func (b *bulkDecision) planAll(q *reviewQueue, in PreviewDecisionInput) (plans [
 	if b.site != "" {
 		b.id += "." + b.site
 	}
-	items, err := q.find("open", in.ReviewFilter)
+	items, err := in.openItems(q)
 	for _, item := range items {
-		if b.named && !slices.ContainsFunc(item.entries, func(entry *crm.Record) bool { return entry.ID == in.Item }) {
-			continue
-		}
 		d, err := q.dispute(item.entries)
 		if err != nil {
 			return nil, err
@@ -228,10 +248,10 @@ func (b *bulkDecision) plan(q *reviewQueue, d *dispute, p *itemPlan) (err error)
 	switch {
 	case b.site == "":
 		action, p.irreversible = "dismiss", holdsFile(q.Schema(), d.entries)
-		if kind := kindOfEntry(d.entries[0]); kind == "parked" || kind == "rejected" {
+		if d.holdsEdits() {
 			p.Ops, p.discarded = combinedOps(d.entries), d.entries
 		}
-	case crm.DisputeKindOf(d.entries[0]) == crm.DisputeBlocked:
+	case crm.DisputeKindOf(d.entries[0]) == crm.DisputeBlocked, isBlockedImport(q.Schema(), d.entries[0]):
 		return b.retryBlocked(q, d, p)
 	case d.current != nil:
 		if err = b.chooseValue(q, d, p); p.ops != nil {
@@ -256,13 +276,20 @@ func (b *bulkDecision) plan(q *reviewQueue, d *dispute, p *itemPlan) (err error)
 // retryBlocked applies the winning site's blocked edits, for example after their rule was deactivated.
 func (b *bulkDecision) retryBlocked(q *reviewQueue, d *dispute, p *itemPlan) error {
 	if q.sites[nodeOfEntry(d.entries[0])] != b.site {
-		p.Reason = skipIndividual
+		p.Reason = skipOtherEdit
 		return nil
 	}
 	var ed app.Edit
 	err := buildApplyEdit(q.Reader, d.entries[0], nil, &ed)
 	p.Ops, p.ops, p.edits = combinedOps(d.entries), ed.Ops, []crm.Request{ed.Request}
 	p.retries, p.irreversible = true, true
+	if err == nil && crm.DisputeKindOf(d.entries[0]) == "" {
+		if p.Ops, err = heldOps(q.Reader, d.entries[0]); err != nil {
+			return err
+		}
+		p.dependents, err = dependentsOf(q.Reader, d.entries[0])
+		p.Ops = append(p.Ops, combinedOps(p.dependents)...)
+	}
 	return err
 }
 

@@ -29,6 +29,12 @@ type dispute struct {
 	edited  bool              // current is none of the disputed values, nor an earlier one that an undo restored
 }
 
+// holdsEdits reports whether dismissing the item discards edits.
+func (d *dispute) holdsEdits() bool {
+	kind := kindOfEntry(d.entries[0])
+	return kind == "parked" || kind == "rejected"
+}
+
 // ReviewValuesInput is the input of ListReviewValues.
 type ReviewValuesInput struct {
 	app.ByID
@@ -234,7 +240,7 @@ func (d *dispute) valueOps(rd *app.Reader, raw json.RawMessage) ([]crm.Op, error
 }
 
 // closingEdits returns the edits that apply ops and close the entries that the caller may close. The first edit has
-// the ops and the newest entries, so nothing closes if the ops are refused. decision is "" except in a bulk decision.
+// the ops and the newest entries, so nothing closes if the ops are refused. decision is "" if there is no undo.
 func (d *dispute) closingEdits(rd *app.Reader, action, decision string, ops []crm.Op) ([]crm.Request, error) {
 	var closing []crm.Op
 	for _, entry := range slices.Backward(d.entries) {

@@ -224,6 +224,7 @@ test("a review item shows the names of linked records and the fields of line ite
   await page.route(/\/v1\/reviews\?/, (route) => route.fulfill({ json: { items: [rejected], total: 1 } }));
   const summary = { total: 1, money: 0, kinds: {}, entities: {}, fields: {}, sites: {}, users: {} };
   await page.route(/\/v1\/reviews\/summary/, (route) => route.fulfill({ json: summary }));
+  await page.route(/\/v1\/reviews\/preview/, (route) => route.fulfill({ json: {} }));
   await page.goto("/app/reviews");
   await page.getByText("Account: Linked Ladders").waitFor();
   await page.getByText("Quantity: 17").waitFor();

@@ -147,6 +147,9 @@ test("a manager accepts a dismissed user's work, completes a blocked edit, and i
   await save("m1", "create", "account", account, { name: "Harbor Supply", territory: "sydney" });
   await save("m1", "create", "order", order, { account, order_date: "2026-03-02", status: "open" });
   await save("m1", "create", "lead", lead, { last_name: "Varga", first_name: "Old", territory: "sydney" });
+  const [mia] = await cluster.list("m1", "user", 'email == "mia@example.com"');
+  const [owned, unchanged] = [crypto.randomUUID(), { last_name: "Berg", owner: mia?.id }];
+  await save("m1", "create", "lead", owned, { ...unchanged, territory: "sydney" });
   await cluster.waitForSync();
   const ivo = await signIn(browser, cluster.at("sydney"), "ivo@example.com");
   await cluster.run("m1", "wan", "cut", "sydney");
@@ -165,6 +168,9 @@ test("a manager accepts a dismissed user's work, completes a blocked edit, and i
   onTestFinished(() => rm(dir, { recursive: true }));
   await writeFile(join(dir, "fair.csv"), "external_id,name\nF1,Keel\nF2,Mast\n");
   await cluster.run("sydney", "import", "account", join(dir, "fair.csv"));
+  await save("sydney", "patch", "lead", owned, { ...unchanged, title: "Boss" });
+  const titles = ["--entity", "lead", "--expression", 'title != "Boss"', "--message", "Too informal"];
+  await cluster.run("m1", "schema", "rule", "add", "titles", ...titles);
   const rule = ["--entity", "account", "--field", "email", "--expression", "has(email)", "--message", "Enter one"];
   await cluster.run("m1", "schema", "rule", "add", "email", ...rule);
   await save("m1", "patch", "order", order, { status: "confirmed" }); // it cannot become open again
@@ -194,13 +200,24 @@ test("a manager accepts a dismissed user's work, completes a blocked edit, and i
   await page.getByRole("button", { name: "Undo", exact: true }).click();
   await card.getByRole("button", { name: "Accept this work" }).click();
   await card.waitFor({ state: "detached" });
+  const single = page.getByRole("article", { name: "Too informal" });
+  await single.getByText("Boss (now: empty)").waitFor();
+  expect(await single.textContent()).not.toMatch(/Owner|Last name/);
+  await single.getByRole("button", { name: "Discard this work" }).click();
+  await page.getByRole("button", { name: "Resolve 1 item" }).click();
+  await single.waitFor({ state: "detached" });
   const imported = page.getByRole("article").filter({ hasText: "Keel" });
-  for (const name of ["Keel", "Mast"])
-    await imported.getByLabel(`${name} · Email`).fill(`info@${name.toLowerCase()}.example`);
+  await imported.getByLabel("Keel · Email").fill("keel");
+  expect(await imported.getByRole("button", { name: "Retry edit" }).isDisabled()).toBe(true);
+  await imported.getByLabel("Keel · Email").fill("info@keel.example");
+  await imported.getByRole("button", { name: "Retry edit" }).click();
+  await imported.getByText('"Mast": Email: Enter one', { exact: true }).waitFor();
+  await imported.getByLabel("Mast · Email").fill("info@mast.example");
   await imported.getByRole("button", { name: "Retry edit" }).click();
   await imported.waitFor({ state: "detached" });
   expect(await cluster.list("sydney", "account", 'name == "Mast" && email == "info@mast.example"')).toHaveLength(1);
   const blocked = page.getByRole("article", { name: "Email: Enter one" });
+  await blocked.getByText(/^ORD-.* · Quay Stores/).waitFor();
   await blocked.getByRole("textbox", { name: "Email" }).fill("quay@example.com");
   expect(await blocked.textContent()).not.toContain("Not available");
   await blocked.getByRole("button", { name: "Retry edit" }).click();

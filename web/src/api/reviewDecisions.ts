@@ -26,6 +26,15 @@ export const useDecisionPreview = (filter: DecisionFilter, site: string, overwri
     gcTime: 0,
   });
 
+// useHeldRecords returns what dismissing an item would discard. An item gets a new ID with each further edit.
+export const useHeldRecords = (item: string, enabled: boolean) =>
+  useQuery({
+    queryKey: ["held records", item],
+    queryFn: ({ signal }) => api.get("/reviews/preview", { query: { item, dismiss: true }, signal }),
+    gcTime: 0,
+    enabled,
+  });
+
 export const useDecisions = () =>
   useQuery({
     queryKey: ["list", "review", "decisions"],

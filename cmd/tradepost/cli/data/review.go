@@ -319,6 +319,9 @@ for confirmation, and prints the ID to pass to --undo.`,
 			e := client.EditResult{WriteResult: result.WriteResult, SessionToken: result.SessionToken}
 			if len(result.Items) > 0 {
 				e.Item = result.Items[0]
+				if decision := e.Item.Text("decision"); action == "dismiss" && decision != "" {
+					c.Note("the item's edits were discarded; to undo this, run: tradepost review resolve --undo %s", decision)
+				}
 			}
 			return e, err
 		})

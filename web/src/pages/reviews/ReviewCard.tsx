@@ -1,15 +1,26 @@
 import { i18n } from "@lingui/core";
 import { Badge, Button, Card, Group, Stack, Text } from "@mantine/core";
-import { lazy, Suspense, useState } from "react";
+import { Suspense, useState } from "react";
+import { Problem } from "../../api/client";
 import { useEntity, useItem } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import { type ReviewAction, type ReviewItem, useResolveReview } from "../../api/reviews";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Input } from "../../ui/Input";
 import { type InputValue, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
+import { lazy } from "../../ui/lazy";
 import { AnchorLink } from "../../ui/links";
 import { inGroup } from "../../ui/stages";
-import { actionLabel, describeReview, holdsWork, kindLabel, rejectedField } from "./labels";
+import { HeldDocuments } from "./HeldDocuments";
+import {
+  actionLabel,
+  describeReview,
+  describeViolation,
+  holdsWork,
+  kindLabel,
+  rejectedField,
+  rowsToCorrect,
+} from "./labels";
 import { OfflineWork } from "./OfflineWork";
 import { Remedies } from "./Remedies";
 import { RowInputs } from "./RowInputs";
@@ -30,9 +41,8 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
   const [typed, setTyped] = useState<InputValue>();
   const [typedRows, setTypedRows] = useState<Record<string, InputValue>>({});
   const [discarding, setDiscarding] = useState(false);
-  const rows =
-    item.ops?.filter(({ op, entity }) => entity === item.entity && (op === "create" || op === "patch")) ?? [];
-  const hasRows = item.intent?.endsWith(".import") && rows.some((row) => row.record !== item.record);
+  const rows = rowsToCorrect(item);
+  const hasRows = rows.length > 0;
   const record = useItem(item.entity ?? "", (invalidField?.within && item.title && item.record) || "").data;
   const needsChoice = item.kind === "parked" && item.code === "invalid" && invalidField?.source !== undefined; // the submitted setting is gone
   const value =
@@ -51,12 +61,17 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
   // A later save may have supplied the value that the first one lacks.
   const sendsValue =
     typed !== undefined || (item.code === "rule" && item.dependents && value && invalidField?.kind !== "encrypted");
+  const inputs = typed === undefined ? Object.values(typedRows) : [typed];
+  const hasInvalidInput = invalidField && inputs.some((input) => validateInput(invalidField, input));
+  const canApply = !hasInvalidInput && !(needsChoice && !hasRows && !value);
+  const { error } = resolve;
   const applyAction = (action: ReviewAction) => {
     if (action === "dismiss" && holdsWork(item)) return setDiscarding(true);
     if (action !== "apply" || !invalidField) return resolve.mutate({ action });
     const toFields = (input: InputValue) => ({ [invalidField.name]: toApiValue(invalidField, input) });
     if (!hasRows) return resolve.mutate({ action, fields: sendsValue ? toFields(value) : undefined });
-    const corrected = Object.entries(typedRows).map(([id, input]) => [id, toFields(input)]);
+    const values = sendsValue ? { [item.record ?? ""]: value, ...typedRows } : typedRows;
+    const corrected = Object.entries(values).map(([id, input]) => [id, toFields(input)]);
     resolve.mutate({ action, rows: Object.fromEntries(corrected) });
   };
   return (
@@ -81,7 +96,7 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
         <Text style={{ overflowWrap: "anywhere" }}>{description}</Text>
         {!item.lost && !item.work && <Origin actor={item.actor} site={item.site} at={item.created_at} />}
         {field && (item.kept || item.lost) && <Values item={item} field={field} />}
-        {item.work && <OfflineWork work={item.work} />}
+        {item.work ? <OfflineWork work={item.work} /> : holdsWork(item) && <HeldDocuments item={item} />}
         {item.kind !== "duplicate" && <HeldOps ops={item.ops ?? []} />}
         {invalidField && actions.includes("apply") && hasRows && entity && (
           <RowInputs entity={entity} field={invalidField} rows={rows} typed={typedRows} onChange={setTypedRows} />
@@ -109,7 +124,9 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
         {!item.actions?.length && (
           <Text size="sm">{i18n.t("Someone who can edit these records must resolve this item.")}</Text>
         )}
-        <ErrorAlert error={resolve.error} />
+        <ErrorAlert
+          error={error instanceof Problem && error.code === "rule" ? describeViolation(error.detail, entity) : error}
+        />
         {choices.length > 0 && (
           <Group gap="xs">
             {choices.map((choice) => (
@@ -118,7 +135,7 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
                 size="xs"
                 variant={choice === choices[0] && item.kind !== "duplicate" && !item.remedies ? "filled" : "default"}
                 loading={resolve.isPending && resolve.variables.action === choice}
-                disabled={resolve.isPending || (choice === "apply" && needsChoice && !hasRows && !value)}
+                disabled={resolve.isPending || (choice === "apply" && !canApply)}
                 onClick={() => applyAction(choice)}
               >
                 {actionLabel(choice, item)}

@@ -112,26 +112,30 @@ export function HeldOps({ ops }: { ops: Op[] }) {
 
 const isCreation = (op: Op) => op.op === "create" || op.op === "fill";
 
-// HeldOp omits links to the records in created, which do not exist yet and are shown beside it.
+// A link is an ID in an op, and may be expanded in a record.
+const isSame = (held: unknown, stored: unknown) =>
+  JSON.stringify(held ?? null) === JSON.stringify((stored as { id?: string } | null)?.id ?? stored ?? null);
+
+// HeldOp omits unchanged fields, and links to the records in created, which are shown beside it.
 function HeldOp({ op, created }: { op: Op; created: Set<unknown> }) {
   const { fields = {} } = op;
   const entity = useEntity(op.entity);
   const record = useItem(op.entity, created.has(op.record) || op.op === "restore" ? "" : (op.record ?? "")).data;
   if (!entity) return null;
   const isId = (f: Field) => f.kind === "text" && fields[f.name] && withoutIds(String(fields[f.name])) === "";
+  const shown = entity.fields.filter((f) => f.name in fields && !isId(f) && !created.has(fields[f.name]));
+  const changed = record && op.op === "patch" ? shown.filter((f) => !isSame(fields[f.name], record[f.name])) : shown;
   return (
     <Paper withBorder p="xs">
       <Text size="sm" fw={600}>
         {opLabel(op.op, `${entity.label} ${record ? titleOf(entity, record) : ""}`.trim())}
       </Text>
-      {entity.fields
-        .filter((f) => f.name in fields && !isId(f) && !created.has(fields[f.name]))
-        .map((f) => (
-          <Text key={f.name} style={{ overflowWrap: "anywhere" }}>
-            {f.label}: <ValueText field={f} value={fields[f.name]} />{" "}
-            {record && <Now field={f} value={record[f.name]} />}
-          </Text>
-        ))}
+      {(changed.length > 0 ? changed : shown).map((f) => (
+        <Text key={f.name} style={{ overflowWrap: "anywhere" }}>
+          {f.label}: <ValueText field={f} value={fields[f.name]} />{" "}
+          {record && changed.length > 0 && <Now field={f} value={record[f.name]} />}
+        </Text>
+      ))}
     </Paper>
   );
 }

@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { errorText, serverText } from "../../api/errorText";
-import { type AgendaItem, headOffice, type ReviewAction, type ReviewItem } from "../../api/reviews";
+import { type AgendaItem, headOffice, type Op, type ReviewAction, type ReviewItem } from "../../api/reviews";
 import type { Entity, Field } from "../../api/types";
 import { formatDate, formatDateTime } from "../../ui/format";
 
@@ -39,8 +39,7 @@ function describeEdit(item: ReviewItem, entity: Entity | undefined, name: (actor
       "The value for {field} was no longer available when this edit synced, so it was not saved. Choose another.",
       { field },
     );
-  const ruleField = item.code === "rule" && entity && rejectedField(item, entity);
-  if (ruleField) return `${ruleField.label}: ${serverText(item.message.slice(ruleField.name.length + 2))}`;
+  if (item.code === "rule" && entity && rejectedField(item, entity)) return describeViolation(item.message, entity);
   if (item.code !== "conflict" || !field || !item.title || !item.kept?.actor || !item.lost?.actor)
     return serverText(item.message);
   const messageValues = { field, title: item.title, first: name(item.lost.actor), second: name(item.kept.actor) };
@@ -217,9 +216,26 @@ export function kindLabel(kind: ReviewItem["kind"]): string {
   }
 }
 
-// holdsWork reports whether dismissing the item would discard a new record, or more than one edit.
-export const holdsWork = ({ kind, work, dependents, ops }: ReviewItem) =>
-  (kind === "parked" || kind === "rejected") && Boolean(work || dependents || ops?.some(({ op }) => op === "create"));
+// holdsWork reports whether dismissing the item would discard edits.
+export const holdsWork = ({ kind, ops }: ReviewItem) =>
+  (kind === "parked" || kind === "rejected") && Boolean(ops?.length);
+
+// rowsToCorrect returns one op for each record that may need a value of its own, or none if there is only one record.
+export function rowsToCorrect(item: ReviewItem): Op[] {
+  const rows = new Map<unknown, Op>();
+  for (const op of item.ops ?? [])
+    if (op.entity === item.entity && ["create", "patch"].includes(op.op) && !rows.has(op.record))
+      rows.set(op.record, op);
+  const hasOthers = rows.size > (rows.has(item.record) ? 1 : 0);
+  return hasOthers && (item.code === "rule" || item.intent?.endsWith(".import")) ? [...rows.values()] : [];
+}
+
+// describeViolation replaces the field name in the message of a rule, which may follow a quoted title, with its label.
+export const describeViolation = (message: string, entity?: Entity) =>
+  message.replace(/^(".*?": )?(\w+): (.*)/s, (_, title = "", name, text) => {
+    const label = name === entity?.name ? entity?.label : entity?.fields.find((f) => f.name === name)?.label;
+    return `${title}${label ?? name}: ${serverText(text)}`;
+  });
 
 export function actionLabel(action: ReviewAction, item: ReviewItem): string {
   const { kind } = item;
