@@ -63,10 +63,11 @@ func (d *decider) rejectExpiredOrMissing(e *crm.Entity, op *crm.Op) error {
 // needsReviewItem reports whether a rejected edit must be kept. At a master, the caller gets the error, which is
 // enough for an edit that holds no user's work.
 func (d *decider) needsReviewItem(rej *rejection) bool {
-	leaseLost := rej.reason.Code == crm.CodeGuard && len(d.m.Guards) > 0 && d.m.Guards[0].Entity.Properties().Leased
+	guardFailed := rej.reason.Code == crm.CodeGuard && len(d.m.Guards) > 0
+	lostRace := guardFailed && (d.byCluster() || d.m.Guards[0].Entity.Properties().Leased)
 	callerHasData := strings.HasPrefix(d.m.Intent, crm.IntentInboundPrefix) || d.m.Intent == crm.IntentLoad
 	exempt := len(d.m.Ops) > 0 && d.m.Ops[0].Entity.Properties().NoReviewItem
-	return !d.env.AtMaster || !leaseLost && !callerHasData && !exempt
+	return !d.env.AtMaster || !lostRace && !callerHasData && !exempt
 }
 
 func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
