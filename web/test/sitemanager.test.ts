@@ -63,7 +63,7 @@ test("a site manager manages users within the delegated roles", async ({ cluster
 
   await expect.poll(async () => (await cluster.list("m1", "review", `actor == "${manager}"`)).length).toBe(8);
   await admin.goto("/app/reviews");
-  await admin.getByText(`${manager} deactivated ${pia}`).waitFor();
+  await admin.getByText(`${manager} deactivated the user ${pia}`).waitFor();
   for (const alert of await cluster.list("m1", "review", `actor == "${manager}"`))
     await cluster.run("m1", "record", "update", "review", alert.id, "status=dismissed");
   await cluster.run("m1", "site", "update", "sydney", "--delegated-roles", "");
