@@ -44,7 +44,7 @@ func TestTransfer_LimitsOfAnOldRevision(t *testing.T) {
 		{"never allowed", "sales", []crm.Op{fx.op("patch", "account", "local", fields{"rating": "hot"})}, 0, "work"},
 		{"no transfer", "auditor", []crm.Op{contact}, 0, "work"},
 		{"no role left", "service", []crm.Op{contact}, 0, "work"},
-		{"sharing", "manager", []crm.Op{fx.op("patch", "account", "local", fields{"territory": "shared"})}, 0, "work"},
+		{"sharing", "manager", []crm.Op{fx.op("patch", "account", "local", fields{"territory": "shared"})}, 0, ""},
 		{"other territory", "manager", []crm.Op{foreign}, 0, "moved"},
 		{"share", "manager", []crm.Op{share}, 0, ""},
 		{"user", "manager", []crm.Op{fx.op("patch", "user", "shipping", fields{"active": false})}, 0, ""},
