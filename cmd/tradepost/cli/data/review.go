@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -319,7 +320,7 @@ for confirmation, and prints the ID to pass to --undo.`,
 			e := client.EditResult{WriteResult: result.WriteResult, SessionToken: result.SessionToken}
 			if len(result.Items) > 0 {
 				e.Item = result.Items[0]
-				if decision := e.Item.Text("decision"); action == "dismiss" && decision != "" {
+				if decision := e.Item.Text(field.Decision); action == "dismiss" && decision != "" {
 					c.Note("the item's edits were discarded; to undo this, run: tradepost review resolve --undo %s", decision)
 				}
 			}
