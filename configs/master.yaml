@@ -35,7 +35,7 @@ sign_in:                # user sign-in; see docs/administration/authentication.m
   openid: []            # OpenID Connect identity providers
 company:                # branding shown to customers; see docs/user-guide/service.md
   color: ""             # portal color, e.g. "#1864ab"
-web_address: ""         # public URL of this node, e.g. https://hq.example.com; optional, for links in emails
+url: ""         # public URL of this node, e.g. https://hq.example.com; optional, for links in emails
 files:                  # see docs/operations/files.md
   bucket: ""            # e.g. s3://bucket/prefix?endpoint=https://s3.example.com; empty: the data directory
   credentials_file: ""  # e.g. ~/.aws/credentials

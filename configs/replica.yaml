@@ -36,6 +36,6 @@ sign_in:                # user sign-in; see docs/administration/authentication.m
   openid: []            # OpenID Connect identity providers
 company:                # branding shown to customers; see docs/user-guide/service.md
   color: ""             # portal color, e.g. "#1864ab"
-web_address: ""         # public URL of this node, e.g. https://lisbon.example.com; optional, for links in emails
+url: ""         # public URL of this node, e.g. https://lisbon.example.com; optional, for links in emails
 backup:                 # see docs/operations/second-copy.md
   target: ""            # directory on a USB disk or NAS for a second copy of unsent work

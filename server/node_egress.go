@@ -26,7 +26,7 @@ func (n *Node) companyNetworks() []netip.Prefix {
 
 func (n *Node) mailConfig() app.MailConfig {
 	s := n.settings
-	c := app.MailConfig{WebAddress: strings.TrimRight(s.WebAddress, "/"), Networks: n.companyNetworks()}
+	c := app.MailConfig{WebAddress: strings.TrimRight(s.URL, "/"), Networks: n.companyNetworks()}
 	host, _, _ := net.SplitHostPort(cmp.Or(s.Advertise.HTTP, s.Listen.HTTP))
 	if host != "" && !net.ParseIP(host).IsUnspecified() && !s.BehindProxy && !n.env.NoHTTP {
 		c.DirectURL = func() string { return webURL(n) }

@@ -50,5 +50,5 @@ func webURL(n *Node) string {
 	if host, port, err := net.SplitHostPort(address); err == nil && net.ParseIP(host).IsUnspecified() {
 		address = net.JoinHostPort("localhost", port)
 	}
-	return cmp.Or(strings.TrimRight(n.settings.WebAddress, "/"), scheme+address)
+	return cmp.Or(strings.TrimRight(n.settings.URL, "/"), scheme+address)
 }

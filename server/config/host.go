@@ -36,8 +36,8 @@ func (s *Settings) validateHost() error {
 		return Invalid("backup.recipients", "with host.sign_up, only the customers get their recovery keys; add your own public key")
 	case h.SignUp && h.Mail.Server == "":
 		return Invalid("host.sign_up", "sign-up verifies email addresses, so it needs host.mail.server")
-	case h.Mail.Server != "" && s.WebAddress == "":
-		return Invalid("web_address", "required for links in emails: set the URL of the host, such as https://crm.example.com")
+	case h.Mail.Server != "" && s.URL == "":
+		return Invalid("url", "required for links in emails: set the URL of the host, such as https://crm.example.com")
 	}
 	if err := s.Host.Mail.Validate(); err != nil {
 		return Invalid("host.mail", "%v", err)

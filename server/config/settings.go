@@ -74,7 +74,7 @@ type Settings struct {
 	Company Company        `yaml:"company"` // the company that owns the cluster
 
 	// public URL of this node, such as https://lisbon.example.com; optional, for links in the emails that it sends
-	WebAddress string `yaml:"web_address"`
+	URL string `yaml:"url"`
 
 	Files  s3blob.Settings `yaml:"files"`  // masters only: a bucket for file content
 	Backup backup.Settings `yaml:"backup"` // backup destination, encryption recipients and schedule; a replica uses only the target

@@ -17,8 +17,8 @@ func (s *Settings) validateAppearance() error {
 	if !colorPattern.MatchString(s.Company.Color) {
 		return Invalid("company.color", "%q is not a hex color such as #1864ab", s.Company.Color)
 	}
-	if s.WebAddress != "" && !mail.IsBaseURL(s.WebAddress) {
-		return Invalid("web_address", "%q is not a base URL such as https://lisbon.example.com", s.WebAddress)
+	if s.URL != "" && !mail.IsBaseURL(s.URL) {
+		return Invalid("url", "%q is not a base URL such as https://lisbon.example.com", s.URL)
 	}
 	return nil
 }

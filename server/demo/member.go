@@ -95,7 +95,7 @@ func (m *Member) open() (*server.Node, error) {
 		return server.Open(settings, env) // fails with the usual explanation
 	}
 	if m.c.mail != nil {
-		settings.WebAddress = "http://" + l.Addr().String()
+		settings.URL = "http://" + l.Addr().String()
 	}
 	n, openErr := server.Open(settings, env)
 	if openErr != nil {

@@ -97,17 +97,17 @@ func Open(s config.Settings, env config.Env) (*Host, error) {
 }
 
 func validateSettings(s config.Settings) error {
-	base, _ := url.Parse(s.WebAddress)
+	base, _ := url.Parse(s.URL)
 	credentials := os.Getenv("CREDENTIALS_DIRECTORY")
 	switch {
 	case credentials != "" && datadir.PathExists(filepath.Join(credentials, keyring.KeyFile)):
 		return config.Invalid(keyring.KeyFile, "all organizations would share this systemd credential; remove it, so that each has its own key")
 	case datadir.HasNode(s.Dir):
 		return config.Invalid("dir", "%s contains a node; give the host its own directory, and then use `tradepost org move in`", s.Dir)
-	case s.WebAddress == "" && (s.WebCert != "" || s.BehindProxy):
-		return config.Invalid("web_address", "required: with https://crm.example.com, organizations are at https://NAME.crm.example.com")
+	case s.URL == "" && (s.WebCert != "" || s.BehindProxy):
+		return config.Invalid("url", "required: with https://crm.example.com, organizations are at https://NAME.crm.example.com")
 	case base != nil && net.ParseIP(base.Hostname()) != nil:
-		return config.Invalid("web_address", "must have a domain name, because each organization gets a subdomain")
+		return config.Invalid("url", "must have a domain name, because each organization gets a subdomain")
 	case s.Listen.Gossip != "" || s.Relay:
 		return config.Invalid("listen", "a host has no gossip or relay port; remove those settings")
 	case len(s.SignIn.OpenID)+len(s.MCPWriters) > 0 || s.SignIn.Domain != "":
@@ -137,7 +137,7 @@ func (h *Host) listen() (err error) {
 		}
 	}
 	_, port, _ := net.SplitHostPort(s.Listen.HTTP)
-	if h.base, err = url.Parse(strings.ToLower(cmp.Or(strings.TrimRight(s.WebAddress, "/"), "http://localhost:"+port))); err != nil {
+	if h.base, err = url.Parse(strings.ToLower(cmp.Or(strings.TrimRight(s.URL, "/"), "http://localhost:"+port))); err != nil {
 		return err
 	}
 	h.web, err = webcert.Wrap(h.web, *s, h.env.Logger)

@@ -202,7 +202,7 @@ func TestSignUp(t *testing.T) {
 	t.Parallel()
 	sink := smtpsink.New(t, nil, false, nil)
 	h := newHost(t, func(s *config.Settings) {
-		s.Host.SignUp, s.WebAddress = true, "http://"+strings.Replace(s.Listen.HTTP, "127.0.0.1", "localhost", 1)
+		s.Host.SignUp, s.URL = true, "http://"+strings.Replace(s.Listen.HTTP, "127.0.0.1", "localhost", 1)
 		s.Host.Mail = mail.Settings{Server: sink.Addr, From: "crm@example.com", Plain: true}
 	})
 	request := func(method, target, form string, want int) string {

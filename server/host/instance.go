@@ -156,13 +156,13 @@ func nodeSettings(o *org) (config.Settings, error) {
 			return s, err
 		}
 		if !reflect.DeepEqual(hostOnly(s), hostOnly(shared)) {
-			return s, config.Invalid(file, "an organization cannot set dir, listen, advertise, web_address, web_cert, web_key, files or host; remove them")
+			return s, config.Invalid(file, "an organization cannot set dir, listen, advertise, url, web_cert, web_key, files or host; remove them")
 		}
 	}
 	if s.Files.Bucket != "" { // the cluster ID alone would not isolate it: a node that moves in brings its own
 		s.Files.Bucket = s3.Join(s.Files.Bucket, o.name)
 	}
-	s.Dir, s.WebAddress, s.Host = o.nodeDir(), o.url(), config.Default().Host
+	s.Dir, s.URL, s.Host = o.nodeDir(), o.url(), config.Default().Host
 	s.Host.Mail = shared.Host.Mail
 	defaultPort := map[string]string{"http": "80", "https": "443"}[o.host.base.Scheme]
 	s.Advertise.HTTP = net.JoinHostPort(o.name+"."+o.host.base.Hostname(), cmp.Or(o.host.base.Port(), defaultPort))
@@ -172,7 +172,7 @@ func nodeSettings(o *org) (config.Settings, error) {
 
 // hostOnly returns the settings that an organization cannot override.
 func hostOnly(s config.Settings) []any {
-	return []any{s.Dir, s.Listen, s.Advertise, s.WebAddress, s.WebCert, s.WebKey, s.Files, s.Host}
+	return []any{s.Dir, s.Listen, s.Advertise, s.URL, s.WebCert, s.WebKey, s.Files, s.Host}
 }
 
 func nodeEnv(o *org) config.Env {

@@ -127,7 +127,7 @@ func TestIsolation_ProvidersMailServer(t *testing.T) {
 	t.Parallel()
 	sink := smtpsink.New(t, nil, false, nil)
 	h := newHost(t, func(s *config.Settings) {
-		s.WebAddress = "http://" + strings.Replace(s.Listen.HTTP, "127.0.0.1", "localhost", 1)
+		s.URL = "http://" + strings.Replace(s.Listen.HTTP, "127.0.0.1", "localhost", 1)
 		s.Host.Mail = mail.Settings{Server: sink.Addr, From: "Provider <crm@provider.example>", Plain: true}
 	})
 	c, ctx := h.add("acme"), t.Context()

@@ -76,7 +76,7 @@ func Enable(dir string) error {
 }
 
 // Out moves an organization from a host into s.Dir, which must be empty or missing. The node gets the addresses in s,
-// and the host forwards replicas to its sync address and browsers to s.WebAddress.
+// and the host forwards replicas to its sync address and browsers to s.URL.
 func Out(ctx context.Context, host *client.Client, name string, s config.Settings) (api.Org, error) {
 	org, err := host.Orgs().Get(ctx, name)
 	if err != nil {
@@ -119,7 +119,7 @@ func download(ctx context.Context, host *client.Client, m marker, resumed bool, 
 	// A new ID keeps a delayed commit of the last attempt from succeeding. The files of that attempt stay until the host has
 	// confirmed this, by beginning the new move.
 	m.ID = rand.Text()
-	move := api.OrgMove{ID: m.ID, Sync: config.Advertised(s.Advertise.Sync, s.Listen.Sync), URL: strings.TrimRight(s.WebAddress, "/")}
+	move := api.OrgMove{ID: m.ID, Sync: config.Advertised(s.Advertise.Sync, s.Listen.Sync), URL: strings.TrimRight(s.URL, "/")}
 	archive, err := host.Orgs().BeginMove(ctx, m.Org, move)
 	if err != nil {
 		return org, err

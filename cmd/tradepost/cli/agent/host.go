@@ -18,7 +18,7 @@ func hostCommand(c *cli.Env) *cobra.Command {
 		Use:   "host",
 		Short: "Run a host for many organizations",
 		Long: `Serve many organizations from one process until it receives SIGTERM or SIGINT. Each has its
-own subdomain of --web-address, and its own data, keys and users. Manage them with
+own subdomain of --url, and its own data, keys and users. Manage them with
 "tradepost org". Settings are read as for "tradepost serve". See docs/operations/hosting.md.`,
 		Example: `  tradepost host
   tradepost host --config /etc/tradepost/tradepost.yaml`,

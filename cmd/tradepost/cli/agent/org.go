@@ -253,7 +253,7 @@ func orgMoveOut(c *cli.Env) *cobra.Command {
 		Args:  cli.WantArgs("NAME"),
 		Long: `Stop the organization and download its data directory. Give the new master's addresses
 as for "tradepost init". The host then forwards replicas to its sync address, and
-redirects browsers to --web-address. If the move is interrupted, repeat the command.`,
+redirects browsers to --url. If the move is interrupted, repeat the command.`,
 		Example: `  tradepost org move out acme --dir /var/lib/tradepost --sync 203.0.113.7:7400`}
 	sf.register(cmd)
 	cmd.RunE = withOrg(c, func(ctx context.Context, host *client.Client, name string, _ []string) error {

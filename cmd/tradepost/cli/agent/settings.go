@@ -29,7 +29,7 @@ type stringSettingFlag struct {
 var stringSettingFlags = []stringSettingFlag{
 	{"dir", "data directory of the node", func(s *config.Settings) *string { return &s.Dir }},
 	{"http", "listen address for the web app and API", func(s *config.Settings) *string { return &s.Listen.HTTP }},
-	{"web-address", "public URL of this server, such as https://crm.example.com", func(s *config.Settings) *string { return &s.WebAddress }},
+	{"url", "public URL of this server, such as https://crm.example.com", func(s *config.Settings) *string { return &s.URL }},
 	{"web-cert", "TLS certificate chain file for --http; reloaded when it changes", func(s *config.Settings) *string { return &s.WebCert }},
 	{"web-key", "private key file for --web-cert", func(s *config.Settings) *string { return &s.WebKey }},
 	{"sync", "listen address for replication and, on a master, for joining nodes (masters and relays only)",
