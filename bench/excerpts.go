@@ -50,7 +50,7 @@ var excerpts = []excerpt{
 		{"Local write during that sync, 99th percentile", opCatchUpWrite, 1, p99Figure},
 		{"Edit visible at another branch, 200 ms round trip", opVisible + ", round trip 200ms", 1, durationFigure},
 	}},
-	{title: "Capacity", file: "docs/operations/deployment.md", quotes: []quote{
+	{title: "Capacity", file: "docs/operations/installation.md", quotes: []quote{
 		{"Edits committed by three masters, one client", opConsensus, 1, rateFigure},
 		{"Edits committed by three masters, 64 clients", opConsensus, 64, rateFigure},
 		{"Edits saved by a replica, one client", opCommit, 1, rateFigure},

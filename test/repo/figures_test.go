@@ -17,7 +17,7 @@ var (
 // TestDocs_TablesMatchResults checks that the tables of measurements are copies of tables on the results page.
 func TestDocs_TablesMatchResults(t *testing.T) {
 	results := readFile(t, resultsPage)
-	for _, page := range []string{"README.md", "docs/operations/deployment.md"} {
+	for _, page := range []string{"README.md", "docs/operations/installation.md"} {
 		m := quotedTable.FindStringSubmatch(readFile(t, page))
 		if m == nil || !strings.HasPrefix(m[1], "\n|") || !strings.Contains(results, "\n"+m[1]) {
 			t.Errorf("%s does not have the current table of %s: run make bench instead of editing either", page, resultsPage)
