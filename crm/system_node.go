@@ -14,7 +14,7 @@ const (
 	NodeSite     FieldID = 17 // site name
 	NodeRole     FieldID = 18 // master or replica
 	NodeSyncAddr FieldID = 19 // address of the sync port, if it can be dialed
-	NodeHTTPAddr FieldID = 20 // address of the HTTP port
+	NodeURL      FieldID = 28 // where users reach it; a replica cannot change its own
 	NodeStatus   FieldID = 21 // active, removed
 	NodeCity     FieldID = 22
 	NodeRaftAddr FieldID = 23 // address of the Raft port of a master
@@ -23,6 +23,8 @@ const (
 	NodeAuditHead FieldID = 25 // tree head of its audit log, SIZE:ROOT
 	NodeLease     FieldID = 26 // leader only: signed time until which branches may rely on cached permissions
 	NodeProtocol  FieldID = 27 // newest protocol version that it supports; empty: not reported yet
+
+	NodeRequestedURL FieldID = 290 // a replica's URL setting, if it differed from NodeURL; untrusted until approved
 
 	NodeEnrollment FieldID = 210 // JSON: its latest request to replace an expired certificate
 	NodeImportedAt FieldID = 275 // when its second copy was last imported
@@ -35,7 +37,8 @@ func nodeEntity() *Entity {
 			newField(NodeSite, "site", "Site", Text).with(required).with(indexed),
 			newField(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
 			newField(NodeSyncAddr, "sync_address", "Sync address", Text),
-			newField(NodeHTTPAddr, "http_address", "HTTP address", Text),
+			newField(NodeURL, "url", "URL", Text).with(maxBytes(300)),
+			newField(NodeRequestedURL, "requested_url", "Requested URL", Text).with(maxBytes(300)),
 			newField(NodeStatus, "status", "Status", Choice).with(options("active", "removed")),
 			newField(NodeCity, "city", "City", Text),
 			newField(NodeRaftAddr, "raft_address", "Raft address", Text),

@@ -3,7 +3,6 @@ package crm
 // Fields of a node that control how it serves clients. Package discovery reads and writes them. If all are
 // empty, the node serves every role.
 const (
-	NodeURL                FieldID = 28 // where clients are sent; unlike NodeHTTPAddr, only an admin sets it
 	NodeApplication        FieldID = 29 // on (the default), arriving, leaving or off
 	NodeApplicationShifted FieldID = 30 // percentage of clients already moved to or from the node
 	NodePlatform           FieldID = 31
@@ -22,7 +21,6 @@ func serviceFields() []*Field {
 		f.Options = []Option{{Value: "on"}, {Value: "arriving", Label: "Ramping up"}, {Value: "leaving", Label: "Draining"}, {Value: "off"}}
 	}
 	return []*Field{
-		newField(NodeURL, "url", "Client URL", Text).with(maxBytes(300)),
 		newField(NodeApplication, "application", "Web app serving status", Choice).with(states),
 		newField(NodeApplicationShifted, "application_shifted", "Share of web app traffic shifted", Integer),
 		newField(NodePlatform, "platform", "API serving status", Choice).with(states),

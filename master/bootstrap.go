@@ -79,7 +79,7 @@ func (m *Master) initTimeline(ctx context.Context) error {
 	var b [8]byte
 	m.fillRandom(b[:])
 	e := fsm.TimelineEntry{Timeline: binary.BigEndian.Uint64(b[:])>>1 | 1, Cluster: m.id.Cluster, Node: m.node, ReceivedMillis: m.nowMillis(),
-		Site: m.id.Site, City: m.cfg.City, Country: m.cfg.Country, Raft: m.cfg.RaftAddress, Sync: m.cfg.SyncAddress, HTTP: m.cfg.HTTPAddress}
+		Site: m.id.Site, City: m.cfg.City, Country: m.cfg.Country, Raft: m.cfg.RaftAddress, Sync: m.cfg.SyncAddress, URL: m.cfg.URL}
 	err := m.raftNode.Retry(ctx, func() error {
 		if err := m.raftNode.AwaitReadIndex(ctx); err != nil {
 			return err

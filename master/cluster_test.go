@@ -262,14 +262,14 @@ func TestCluster_ResumesAfterRestart(t *testing.T) {
 func TestCluster_AMasterAnnouncesItsNewAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		http := ""
-		r := newTestCluster(t, 1, func(_ int, c *Config) { c.Volatile, c.HTTPAddress = false, http })
+		r := newTestCluster(t, 1, func(_ int, c *Config) { c.Volatile, c.URL = false, http })
 		m := r.leader()
 		r.kill(m)
 		http = "m1:8080"
 		r.start(m, 1)
 		r.waitFor("the node record to be updated", func() bool {
 			n, ok := m.nodeInfo(1)
-			return ok && n.HTTPAddr == http
+			return ok && n.URL == http
 		})
 		head := m.raftNode.Head()
 		time.Sleep(time.Minute)

@@ -44,7 +44,7 @@ type Config struct {
 
 	SyncAddress string // advertised host:port of the sync listener
 	RaftAddress string // advertised host:port of the Raft listener
-	HTTPAddress string // advertised host:port of the HTTP listener; may be ""
+	URL         string // canonical URL at which users reach this master; may be ""
 
 	JoinedRaftAddress string // RaftAddress at the time this master joined; "" if unknown
 

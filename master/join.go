@@ -258,7 +258,7 @@ func siteTakenError(site string, n crm.NodeID) error {
 func (plan joinPlan) buildRequest(tok *crm.Record, version crm.Version, req *syncproto.Join) crm.Request {
 	cells := []crm.Input{
 		{Field: crm.NodeSite, Value: crm.TextValue(plan.site)}, {Field: crm.NodeRole, Value: crm.ChoiceValue(string(plan.role))},
-		{Field: crm.NodeSyncAddr, Value: crm.TextValue(req.Sync)}, {Field: crm.NodeHTTPAddr, Value: crm.TextValue(req.HTTP)},
+		{Field: crm.NodeSyncAddr, Value: crm.TextValue(req.Sync)}, {Field: crm.NodeURL, Value: crm.TextValue(req.URL)},
 		{Field: crm.NodeStatus, Value: crm.ChoiceValue("active")}, {Field: crm.NodeCity, Value: crm.TextValue(req.City)},
 		{Field: crm.NodeRaftAddr, Value: crm.TextValue(req.Raft)},
 	}

@@ -31,7 +31,7 @@ type Member struct {
 	City   string     `json:"city,omitempty"`
 	Active bool       `json:"active"` // not removed
 	Sync   string     `json:"sync,omitempty"`
-	HTTP   string     `json:"http,omitempty"`
+	URL    string     `json:"url,omitempty"`
 
 	Incarnation crm.Incarnation `json:"incarnation,omitempty"`
 	LastSeq     crm.Seq         `json:"last_seq,omitempty"` // sequence number of its latest committed edit
@@ -83,7 +83,7 @@ func (m *membership) Members(ctx context.Context) ([]Member, error) {
 
 func memberOf(s syncserver.NodeStatus) Member {
 	n, st := s.Info, s.State
-	out := Member{Node: n.Node, Role: n.Role, Site: n.Site, City: n.City, Active: n.Active, Sync: n.SyncAddr, HTTP: n.HTTPAddr,
+	out := Member{Node: n.Node, Role: n.Role, Site: n.Site, City: n.City, Active: n.Active, Sync: n.SyncAddr, URL: n.URL,
 		Incarnation: st.Incarnation, LastSeq: st.LastSeq, Frozen: st.FrozenReason, Cursor: st.Cursor}
 	out.LastSeen = timeFromMillis(st.LastContactMillis)
 	if s.ThawPending() {

@@ -161,7 +161,8 @@ func resendingNodes(tx *store.Tx) (map[crm.NodeID]bool, error) {
 
 // announcedFields are the fields that a node writes to its own record. It writes them again after a restore,
 // so they are not losses.
-var announcedFields = []crm.FieldID{crm.NodeAuditHead, crm.NodeLease, crm.NodeProtocol, crm.NodeSyncAddr, crm.NodeHTTPAddr, crm.NodeRaftAddr, crm.NodeCity}
+var announcedFields = []crm.FieldID{crm.NodeAuditHead, crm.NodeLease, crm.NodeProtocol, crm.NodeSyncAddr,
+	crm.NodeURL, crm.NodeRequestedURL, crm.NodeRaftAddr, crm.NodeCity}
 
 // recordLoss compares a record in the abandoned timeline (old) with the same record in the new one
 // (current, nil if absent). It adds a loss for changes that were decided after the fork, are missing from

@@ -47,12 +47,12 @@ func Join(ctx context.Context, s config.Settings, role auth.Role, joinString str
 		return datadir.Identity{}, err
 	}
 	req := &syncproto.Join{TokenID: parsed.Token.ID, Secret: parsed.Token.Secret, CSR: csr, Role: string(role), City: s.City,
-		HTTP: config.Advertised(s.Advertise.HTTP, s.Listen.HTTP), Protocol: cmp.Or(env.Protocol, syncproto.MaxVersion)}
+		URL: s.NodeURL(), Protocol: cmp.Or(env.Protocol, syncproto.MaxVersion)}
 	if role.AssignedRole() == auth.RoleMaster || s.Relay {
-		req.Sync = config.Advertised(s.Advertise.Sync, s.Listen.Sync)
+		req.Sync = s.Advertised().Sync
 	}
 	if role.AssignedRole() == auth.RoleMaster {
-		req.Raft = config.Advertised(s.Advertise.Raft, s.Listen.Raft)
+		req.Raft = s.Advertised().Raft
 	}
 	resp, err := joinAnyMaster(ctx, parsed.Endpoints, auth.PinnedTLS(parsed.CAPin, env.Now, auth.ALPNJoin), req, env)
 	if err != nil {

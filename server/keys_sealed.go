@@ -182,9 +182,9 @@ func awaitUnlock(ctx context.Context, s config.Settings, env config.Env, keys *k
 }
 
 func listenHTTP(s config.Settings, env config.Env) (net.Listener, error) {
-	listener, err := env.ListenHTTP(s.Listen.HTTP)
+	listener, err := env.ListenHTTP(s.Listeners().HTTP)
 	if err != nil {
-		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: s.Listen.HTTP, Err: err,
+		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: s.Listeners().HTTP, Err: err,
 			Message: "cannot listen on the HTTP address; choose another with --http"}
 	}
 	if listener, err = webcert.Wrap(listener, s, env.Logger); err != nil {

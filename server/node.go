@@ -417,10 +417,10 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 func (n *Node) logStartup() {
 	attrs := []any{"role", n.id.Role, "cluster", n.id.Cluster, "version", n.env.Version, "dir", n.settings.Dir, "http", n.HTTPAddr()}
 	if n.master != nil {
-		attrs = append(attrs, "sync", n.settings.Listen.Sync, "raft", n.settings.Listen.Raft)
+		attrs = append(attrs, "sync", n.settings.Listeners().Sync, "raft", n.settings.Listeners().Raft)
 	}
 	if n.servesReplicas() && n.master == nil {
-		attrs = append(attrs, "sync", n.settings.Listen.Sync)
+		attrs = append(attrs, "sync", n.settings.Listeners().Sync)
 	}
 	if n.gossip != nil || n.master != nil && n.settings.Listen.Gossip != "" {
 		attrs = append(attrs, "gossip", n.settings.Listen.Gossip)

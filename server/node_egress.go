@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"net"
 	"net/netip"
 	"strings"
@@ -27,7 +26,7 @@ func (n *Node) companyNetworks() []netip.Prefix {
 func (n *Node) mailConfig() app.MailConfig {
 	s := n.settings
 	c := app.MailConfig{WebAddress: strings.TrimRight(s.URL, "/"), Networks: n.companyNetworks()}
-	host, _, _ := net.SplitHostPort(cmp.Or(s.Advertise.HTTP, s.Listen.HTTP))
+	host, _, _ := net.SplitHostPort(s.Listeners().HTTP)
 	if host != "" && !net.ParseIP(host).IsUnspecified() && !s.BehindProxy && !n.env.NoHTTP {
 		c.DirectURL = func() string { return webURL(n) }
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/internal/gossip"
-	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
@@ -38,15 +37,14 @@ func (n *Node) gossipConfig() (*gossip.Config, error) {
 		Traffic:       n.traffic,
 		SkipProbeWait: !n.env.WaitForGossipTimers,
 		Meta: gossip.Meta{
-			Node:     uint32(n.id.Node),
-			Role:     string(n.id.Role),
-			Site:     n.id.Site,
-			HTTPAddr: config.Advertised(n.settings.Advertise.HTTP, n.settings.Listen.HTTP),
+			Node: uint32(n.id.Node),
+			Role: string(n.id.Role),
+			Site: n.id.Site,
 		},
 		Seeds: func(context.Context) []string { return n.gossipSeeds() },
 	}
 	if n.servesReplicas() {
-		c.Meta.SyncAddr = config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync)
+		c.Meta.SyncAddr = n.settings.Advertised().Sync
 	}
 	if n.env.ListenPacket == nil {
 		return c, nil
@@ -68,7 +66,7 @@ func (n *Node) useInjectedGossipTransport(c *gossip.Config) error {
 	if c.Traffic != nil { // env.Dial is already counted
 		pc, l = c.Traffic.PacketConn(pc), c.Traffic.Listener(l)
 	}
-	c.Transport = gossip.NewPacketTransport(pc, l, n.env.Dial, config.Advertised(n.settings.Advertise.Gossip, n.settings.Listen.Gossip))
+	c.Transport = gossip.NewPacketTransport(pc, l, n.env.Dial, n.settings.Advertised().Gossip)
 	return nil
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
-	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
@@ -36,10 +35,11 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 	if err != nil {
 		return err
 	}
-	listen := map[string]string{master.ListenSync: n.settings.Listen.Sync, master.ListenRaft: n.settings.Listen.Raft}
+	listen := map[string]string{master.ListenSync: n.settings.Listeners().Sync, master.ListenRaft: n.settings.Listeners().Raft}
 	joinedAddr := ""
 	if !n.id.Bootstrap { // the first master has not published an address yet
-		joinedAddr = config.Advertised(n.id.Network.Advertise.Raft, n.id.Network.Listen.Raft)
+		joined := n.id.Network.Defaults(false)
+		joinedAddr = joined.Advertised().Raft
 	}
 	n.master, err = master.Open(master.Config{
 		Business:          rule.Business{SigningKey: revocationKey},
@@ -48,9 +48,9 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.settings.Country,
 		Listen: func(kind string) (net.Listener, error) { return n.env.Listen(listen[kind]) }, Dial: n.env.Dial,
 
-		SyncAddress: config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
-		RaftAddress: config.Advertised(n.settings.Advertise.Raft, n.settings.Listen.Raft),
-		HTTPAddress: config.Advertised(n.settings.Advertise.HTTP, n.settings.Listen.HTTP),
+		SyncAddress: n.settings.Advertised().Sync,
+		RaftAddress: n.settings.Advertised().Raft,
+		URL:         n.settings.NodeURL(),
 		Preset:      n.settings.RaftTiming,
 		Protocol:    n.env.Protocol,
 		Gossip:      g,

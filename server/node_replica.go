@@ -11,7 +11,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/replica"
-	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/server/nodecert"
@@ -63,7 +62,7 @@ func (n *Node) relayConfig(cert *auth.NodeCert, ca *x509.Certificate) *replica.R
 		return nil
 	}
 	listen := func() (net.Listener, error) {
-		l, err := n.env.Listen(n.settings.Listen.Sync)
+		l, err := n.env.Listen(n.settings.Listeners().Sync)
 		if err != nil {
 			return nil, err
 		}
@@ -71,7 +70,7 @@ func (n *Node) relayConfig(cert *auth.NodeCert, ca *x509.Certificate) *replica.R
 	}
 	return &replica.Relay{
 		Listen:  listen,
-		Address: config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
+		Address: n.settings.Advertised().Sync,
 		TLS: auth.ServerTLS(cert, ca, n.env.Now,
 			auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob, auth.ALPNAudit,
 			auth.ALPNRenewTunnel, auth.ALPNRevoke),

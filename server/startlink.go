@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net"
-	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -43,12 +42,12 @@ func AwaitStartLink(ctx context.Context, n *Node) (link string, isSetup bool) {
 
 // webURL returns the URL at which a browser reaches the node, without a final slash.
 func webURL(n *Node) string {
-	scheme, address := "http://", cmp.Or(n.settings.Advertise.HTTP, n.HTTPAddr())
+	scheme, address := "http://", n.HTTPAddr()
 	if n.settings.WebCert != "" {
 		scheme = "https://"
 	}
 	if host, port, err := net.SplitHostPort(address); err == nil && net.ParseIP(host).IsUnspecified() {
 		address = net.JoinHostPort("localhost", port)
 	}
-	return cmp.Or(strings.TrimRight(n.settings.URL, "/"), scheme+address)
+	return cmp.Or(n.settings.NodeURL(), scheme+address)
 }

@@ -59,7 +59,7 @@ func samples() []Frame {
 		&Heartbeat{ID: 8, T1: 1_760_000_000_123, T2: 1_760_000_000_223, T3: 1_760_000_000_224, Head: 300, Reply: true, AgeMillis: 1500, KeyVersion: 0xc0ffee},
 		&Refused{Code: "protocol_version", Message: "upgrade the node: é"},
 		&Join{TokenID: "00c0ffee", Secret: [16]byte{5, 15: 5}, CSR: []byte{0x30, 0}, Role: "replica", City: "Oslo",
-			Sync: "a:1", HTTP: "a:2", Raft: "a:3", Protocol: 4},
+			Sync: "a:1", URL: "a:2", Raft: "a:3", Protocol: 4},
 		&Joined{Cluster: "acme", Node: 12, Cert: []byte{0x30, 1}, CACert: []byte{0x30, 2}, CAKey: []byte{0x30, 3}, GossipKey: []byte{4},
 			Masters: []string{"oslo:7100"}, Site: "bergen", Timeline: 1, RaftPeers: []RaftPeer{{1, "oslo:7101"}}},
 		&Forward{ID: 9, Node: 12, Incarnation: 3, OffsetMillis: -1500, Remaining: 300, Mutations: [][]byte{m}},

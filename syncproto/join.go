@@ -16,7 +16,7 @@ type Join struct {
 	Role    string // master or replica; must match the token's role
 	City    string
 	Sync    string // host:port at which other nodes reach this one; "" if unreachable
-	HTTP    string
+	URL     string
 	Raft    string // masters only
 
 	Protocol uint16 // the newest protocol version that the node supports; 0 if it reports that later
@@ -38,7 +38,7 @@ func (f *Join) fields(c *codec) {
 	c.text("role", &f.Role, maxName)
 	c.text("city", &f.City, maxName)
 	c.text("sync", &f.Sync, maxAddress)
-	c.text("http", &f.HTTP, maxAddress)
+	c.text("url", &f.URL, maxAddress)
 	c.text("raft", &f.Raft, maxAddress)
 	number(c, "protocol", &f.Protocol)
 }

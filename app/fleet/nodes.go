@@ -100,7 +100,6 @@ func toAPINode(rec *crm.Record, members []Member, now time.Time) api.Node {
 		Status:   text(crm.NodeStatus),
 		City:     text(crm.NodeCity),
 		Sync:     text(crm.NodeSyncAddr),
-		HTTP:     text(crm.NodeHTTPAddr),
 		Raft:     text(crm.NodeRaftAddr),
 		Protocol: uint16(rec.Value(crm.NodeProtocol).Int()),
 	}

@@ -15,7 +15,6 @@ type Node struct {
 	Status    string     `json:"status"` // active or removed
 	City      string     `json:"city,omitempty"`
 	Sync      string     `json:"sync_address,omitempty"`
-	HTTP      string     `json:"http_address,omitempty"`
 	Raft      string     `json:"raft_address,omitempty"`
 	Protocol  uint16     `json:"protocol,omitempty"`                             // the newest protocol version it supports; omitted until reported
 	Self      bool       `json:"self,omitempty"`                                 // this is the responding node

@@ -55,7 +55,7 @@ func (sc *systemOpCheck) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
 // addresses, audit log head, protocol version, or response to a drain or restart.
 func (sc *systemOpCheck) isSelfReport(op *crm.Op) (bool, error) {
 	isOtherField := func(c crm.Input) bool {
-		isAddress := c.Field == crm.NodeSyncAddr || c.Field == crm.NodeHTTPAddr
+		isAddress := c.Field == crm.NodeSyncAddr || c.Field == crm.NodeRequestedURL
 		return !isAddress && c.Field != crm.NodeAuditHead && c.Field != crm.NodeProtocol && !isDrainOrRestartField(c.Field)
 	}
 	if op.Kind != crm.OpPatch || slices.ContainsFunc(op.Cells, isOtherField) {

@@ -133,7 +133,7 @@ type TimelineEntry struct {
 	Country        string
 	Raft           string // addresses of the first master
 	Sync           string
-	HTTP           string
+	URL            string
 }
 
 // A BackupEntry records that a backup was written and verified, so that replicas may discard the edits
@@ -245,7 +245,7 @@ func (e ThawEntry) appendBody(b []byte) []byte {
 func (e TimelineEntry) appendBody(b []byte) []byte {
 	b = appendText(appendNumbers(append(b, kindTimeline), e.Timeline), e.Cluster)
 	b = appendNumbers(b, uint64(e.Node), uint64(e.ReceivedMillis))
-	for _, s := range []string{e.Site, e.City, e.Country, e.Raft, e.Sync, e.HTTP} {
+	for _, s := range []string{e.Site, e.City, e.Country, e.Raft, e.Sync, e.URL} {
 		b = appendText(b, s)
 	}
 	return b
@@ -311,7 +311,7 @@ func (r *entryReader) entry(kind byte) Entry {
 		return e
 	case kindTimeline:
 		return TimelineEntry{Timeline: r.number(), Cluster: r.text(), Node: r.node(), ReceivedMillis: r.millis(),
-			Site: r.text(), City: r.text(), Country: r.text(), Raft: r.text(), Sync: r.text(), HTTP: r.text()}
+			Site: r.text(), City: r.text(), Country: r.text(), Raft: r.text(), Sync: r.text(), URL: r.text()}
 	}
 	r.fail("unknown kind %d, written by a newer version of tradepost", kind)
 	return nil

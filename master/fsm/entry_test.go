@@ -35,7 +35,7 @@ var sampleEntries = []struct {
 	{"timeline", TimelineEntry{
 		Timeline: 1 << 63, Cluster: "c1", Node: 1, ReceivedMillis: 5,
 		Site: "hq", City: "Lisboa", Country: "PT",
-		Raft: "m1:7400", Sync: "m1:7401", HTTP: "m1:80",
+		Raft: "m1:7400", Sync: "m1:7401", URL: "m1:80",
 	}},
 }
 

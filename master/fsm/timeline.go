@@ -70,7 +70,7 @@ func (e TimelineEntry) records(rev, schema crm.Rev) []*crm.Record {
 			crm.SiteCountry: crm.TextValue(e.Country)}),
 		newRecord(crm.EntityNode, fmt.Sprint(e.Node), map[crm.FieldID]crm.Value{crm.NodeNumber: crm.IntegerValue(int64(e.Node)),
 			crm.NodeSite: crm.TextValue(e.Site), crm.NodeRole: crm.ChoiceValue("master"), crm.NodeStatus: crm.ChoiceValue("active"),
-			crm.NodeRaftAddr: crm.TextValue(e.Raft), crm.NodeSyncAddr: crm.TextValue(e.Sync), crm.NodeHTTPAddr: crm.TextValue(e.HTTP),
+			crm.NodeRaftAddr: crm.TextValue(e.Raft), crm.NodeSyncAddr: crm.TextValue(e.Sync), crm.NodeURL: crm.TextValue(e.URL),
 			crm.NodeCity: crm.TextValue(e.City)}),
 	}
 }

@@ -179,7 +179,7 @@ func (s *Settings) checkGossip() error {
 	}
 	return Invalid("advertise.gossip",
 		"other nodes cannot gossip with %q: specify the IP address and port at which they can reach this node",
-		Advertised(s.Advertise.Gossip, s.Listen.Gossip))
+		s.Advertised().Gossip)
 }
 
 // Schema returns the JSON Schema (draft 2020-12) of a settings file: keys, types, allowed values and

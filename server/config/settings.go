@@ -32,22 +32,26 @@ var serviceAccountName = regexp.MustCompile(`^[a-z0-9-]+$`)
 // Settings is the configuration of a node. The YAML file uses the same keys (see configs/ for samples). In
 // order of precedence, values come from flags, environment variables, the file and the defaults.
 type Settings struct {
-	Dir            string    `yaml:"dir"`             // data directory
-	Listen         Addresses `yaml:"listen"`          // addresses to listen on
-	Advertise      Addresses `yaml:"advertise"`       // addresses that other nodes connect to; empty: same as Listen
-	Masters        []string  `yaml:"masters"`         // sync addresses of masters and relays to try, in addition to those learned when joining
-	Relay          bool      `yaml:"relay"`           // makes a replica serve other replicas at its sync address
-	RaftTiming     string    `yaml:"raft_timing"`     // the Raft timing of a master: `single-region` or `multi-region`
-	City           string    `yaml:"city"`            // location shown with the node
-	Country        string    `yaml:"country"`         // ISO 3166 code of the city's country
-	LogLevel       string    `yaml:"log_level"`       // minimum log level: `debug`, `info`, `warn` or `error`
-	LogFormat      string    `yaml:"log_format"`      // log format: `text` or `json`
-	PublicMetrics  bool      `yaml:"public_metrics"`  // serve /metrics without a token
-	Traces         Traces    `yaml:"traces"`          // OpenTelemetry trace export
-	WebCert        string    `yaml:"web_cert"`        // PEM certificate file for HTTPS; the certificate and key are reloaded when they change
-	WebKey         string    `yaml:"web_key"`         // PEM private key file for the certificate
-	BehindProxy    bool      `yaml:"behind_proxy"`    // allows plain HTTP on a non-loopback address, because a reverse proxy terminates TLS
-	TrustedProxies []string  `yaml:"trusted_proxies"` // addresses or networks of remote proxies that are trusted to report the client address
+	Dir string `yaml:"dir"` // data directory
+	// URL at which users reach this node, such as https://lisbon.example.com; links, discovery, the certificate and the
+	// default addresses follow from it
+	URL       string        `yaml:"url"`
+	Listen    Addresses     `yaml:"listen"`    // only those that are set; see Listeners
+	Advertise PeerAddresses `yaml:"advertise"` // only those that are set; see Advertised
+
+	Masters        []string `yaml:"masters"`         // sync addresses of masters and relays to try, in addition to those learned when joining
+	Relay          bool     `yaml:"relay"`           // makes a replica serve other replicas at its sync address
+	RaftTiming     string   `yaml:"raft_timing"`     // the Raft timing of a master: `single-region` or `multi-region`
+	City           string   `yaml:"city"`            // location shown with the node
+	Country        string   `yaml:"country"`         // ISO 3166 code of the city's country
+	LogLevel       string   `yaml:"log_level"`       // minimum log level: `debug`, `info`, `warn` or `error`
+	LogFormat      string   `yaml:"log_format"`      // log format: `text` or `json`
+	PublicMetrics  bool     `yaml:"public_metrics"`  // serve /metrics without a token
+	Traces         Traces   `yaml:"traces"`          // OpenTelemetry trace export
+	WebCert        string   `yaml:"web_cert"`        // PEM certificate file for HTTPS; the certificate and key are reloaded when they change
+	WebKey         string   `yaml:"web_key"`         // PEM private key file for the certificate
+	BehindProxy    bool     `yaml:"behind_proxy"`    // allows plain HTTP on a non-loopback address, because a reverse proxy terminates TLS
+	TrustedProxies []string `yaml:"trusted_proxies"` // addresses or networks of remote proxies that are trusted to report the client address
 
 	// private networks that the node may connect to for URLs in settings and records, such as 10.2.0.0/16
 	EgressAllow []string `yaml:"egress_allow"`
@@ -73,9 +77,6 @@ type Settings struct {
 	SignIn  SignIn         `yaml:"sign_in"` // user authentication and sessions
 	Company Company        `yaml:"company"` // the company that owns the cluster
 
-	// public URL of this node, such as https://lisbon.example.com; optional, for links in the emails that it sends
-	URL string `yaml:"url"`
-
 	Files  s3blob.Settings `yaml:"files"`  // masters only: a bucket for file content
 	Backup backup.Settings `yaml:"backup"` // backup destination, encryption recipients and schedule; a replica uses only the target
 	Host   Host            `yaml:"host"`   // `tradepost host` only: limits of organizations, and sign-up
@@ -90,10 +91,17 @@ type Scrub struct {
 
 // Addresses are host:port pairs. An empty Gossip disables gossip.
 type Addresses struct {
-	Sync   string `yaml:"sync" json:"sync,omitempty"`     // host:port of the sync protocol, on masters and relays; joining nodes use it too
-	Raft   string `yaml:"raft" json:"raft,omitempty"`     // host:port for Raft traffic between masters
-	HTTP   string `yaml:"http" json:"http,omitempty"`     // host:port of the web app, the API and the metrics
+	Sync   string `yaml:"sync" json:"sync,omitempty"`     // host:port of the sync protocol, on masters and relays; by default :7400, or 127.0.0.1:7400 without `url`
+	Raft   string `yaml:"raft" json:"raft,omitempty"`     // host:port for Raft traffic between masters; by default :7401, or 127.0.0.1:7401 without `url`
+	HTTP   string `yaml:"http" json:"http,omitempty"`     // host:port of the web app, the API and the metrics; by default the port of `url`, or 127.0.0.1:8400
 	Gossip string `yaml:"gossip" json:"gossip,omitempty"` // host:port for gossip, over UDP and TCP; an empty listen address disables gossip
+}
+
+// PeerAddresses are the host:port pairs at which other nodes reach a node.
+type PeerAddresses struct {
+	Sync   string `yaml:"sync" json:"sync,omitempty"`     // host:port at which other nodes reach `listen.sync`, if not at the host of `url`
+	Raft   string `yaml:"raft" json:"raft,omitempty"`     // host:port at which other masters reach `listen.raft`, if not at the host of `url`
+	Gossip string `yaml:"gossip" json:"gossip,omitempty"` // IP address and port at which other nodes reach `listen.gossip`
 }
 
 // Default returns the settings that apply where no file, environment variable or flag says otherwise.
@@ -105,7 +113,6 @@ func Default() Settings {
 		LogFormat:  "text",
 		Backup:     backup.DefaultSettings(),
 		Traces:     Traces{Sample: 0.01},
-		Listen:     Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
 		Scrub:      Scrub{Every: 24 * time.Hour, MBPerSecond: 4},
 		TPM:        "/dev/tpmrm0",
 		AuditMB:    4096,
@@ -169,7 +176,7 @@ func (s *Settings) fieldsByEnvVar() map[string]*string {
 		"TRADEPOST_LISTEN_SYNC": &s.Listen.Sync, "TRADEPOST_LISTEN_RAFT": &s.Listen.Raft,
 		"TRADEPOST_LISTEN_HTTP": &s.Listen.HTTP, "TRADEPOST_LISTEN_GOSSIP": &s.Listen.Gossip,
 		"TRADEPOST_ADVERTISE_SYNC": &s.Advertise.Sync, "TRADEPOST_ADVERTISE_RAFT": &s.Advertise.Raft,
-		"TRADEPOST_ADVERTISE_HTTP": &s.Advertise.HTTP, "TRADEPOST_ADVERTISE_GOSSIP": &s.Advertise.Gossip,
+		"TRADEPOST_URL": &s.URL, "TRADEPOST_ADVERTISE_GOSSIP": &s.Advertise.Gossip,
 	}
 }
 
@@ -256,27 +263,10 @@ func (s *Settings) Validate() error {
 	return nil
 }
 
-// validateWeb rejects settings that would send tokens and customer data over a network without TLS.
-func (s *Settings) validateWeb() error {
-	if (s.WebCert == "") != (s.WebKey == "") {
-		return Invalid("web_cert", "web_cert and web_key must be set together")
-	}
-	host, _, _ := net.SplitHostPort(s.Listen.HTTP)
-	ip, err := netip.ParseAddr(host)
-	if s.WebCert != "" || s.BehindProxy || host == "localhost" || err == nil && ip.IsLoopback() {
-		return nil
-	}
-	return Invalid("listen.http", "%s is reachable from other machines but has no TLS: set a certificate with --web-cert and --web-key, "+
-		"pass --behind-proxy if a reverse proxy terminates TLS, or listen on 127.0.0.1", s.Listen.HTTP)
-}
-
 func (s *Settings) validateAddresses() error {
-	if s.Listen.HTTP == "" {
-		return Invalid("listen.http", "an HTTP address is required, such as 127.0.0.1:8400")
-	}
 	for name, a := range map[string]string{
 		"listen.sync": s.Listen.Sync, "listen.raft": s.Listen.Raft, "listen.http": s.Listen.HTTP, "listen.gossip": s.Listen.Gossip,
-		"advertise.sync": s.Advertise.Sync, "advertise.raft": s.Advertise.Raft, "advertise.http": s.Advertise.HTTP, "advertise.gossip": s.Advertise.Gossip,
+		"advertise.sync": s.Advertise.Sync, "advertise.raft": s.Advertise.Raft, "advertise.gossip": s.Advertise.Gossip,
 	} {
 		_, port, err := net.SplitHostPort(a)
 		if a == "" {
@@ -290,14 +280,6 @@ func (s *Settings) validateAddresses() error {
 		}
 	}
 	return nil
-}
-
-// Advertised returns advertise, or listen if advertise is empty.
-func Advertised(advertise, listen string) string {
-	if advertise != "" {
-		return advertise
-	}
-	return listen
 }
 
 // Prefixes parses networks that Settings.Validate has accepted. It panics on an invalid one.

@@ -9,17 +9,19 @@ import (
 // Network holds the addresses that a node was created or restored with, and the settings that are
 // needed to serve them. It provides the defaults for later commands.
 type Network struct {
-	Listen      config.Addresses `json:"listen,omitzero"`
-	Advertise   config.Addresses `json:"advertise,omitzero"`
-	Relay       bool             `json:"relay,omitempty"`
-	WebCert     string           `json:"web_cert,omitempty"` // absolute path
-	WebKey      string           `json:"web_key,omitempty"`  // absolute path
-	BehindProxy bool             `json:"behind_proxy,omitempty"`
+	URL         string               `json:"url,omitempty"`
+	Listen      config.Addresses     `json:"listen,omitzero"`
+	Advertise   config.PeerAddresses `json:"advertise,omitzero"`
+	Relay       bool                 `json:"relay,omitempty"`
+	WebCert     string               `json:"web_cert,omitempty"` // absolute path
+	WebKey      string               `json:"web_key,omitempty"`  // absolute path
+	BehindProxy bool                 `json:"behind_proxy,omitempty"`
 }
 
 // NetworkOf returns the network settings of s, which are saved in node.json.
 func NetworkOf(s config.Settings) Network {
 	return Network{
+		URL:         s.URL,
 		Listen:      s.Listen,
 		Advertise:   s.Advertise,
 		Relay:       s.Relay,
@@ -41,10 +43,7 @@ func absolute(path string) string {
 // turns the feature off.
 func (n Network) Defaults(withConfigFile bool) config.Settings {
 	s := config.Default()
-	if n == (Network{}) {
-		return s
-	}
-	s.Listen, s.Advertise = n.Listen, n.Advertise
+	s.URL, s.Listen, s.Advertise = n.URL, n.Listen, n.Advertise
 	if !withConfigFile {
 		s.Relay, s.WebCert, s.WebKey, s.BehindProxy = n.Relay, n.WebCert, n.WebKey, n.BehindProxy
 	}

@@ -118,6 +118,10 @@ func validateSettings(s config.Settings) error {
 
 func (h *Host) listen() (err error) {
 	s := &h.settings
+	s.Listen = s.Listeners()
+	if s.URL != "" {
+		s.URL = s.NodeURL()
+	}
 	for _, port := range []struct {
 		flag   string
 		addr   *string
@@ -137,7 +141,7 @@ func (h *Host) listen() (err error) {
 		}
 	}
 	_, port, _ := net.SplitHostPort(s.Listen.HTTP)
-	if h.base, err = url.Parse(strings.ToLower(cmp.Or(strings.TrimRight(s.URL, "/"), "http://localhost:"+port))); err != nil {
+	if h.base, err = url.Parse(cmp.Or(s.URL, "http://localhost:"+port)); err != nil {
 		return err
 	}
 	h.web, err = webcert.Wrap(h.web, *s, h.env.Logger)

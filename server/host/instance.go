@@ -164,8 +164,7 @@ func nodeSettings(o *org) (config.Settings, error) {
 	}
 	s.Dir, s.URL, s.Host = o.nodeDir(), o.url(), config.Default().Host
 	s.Host.Mail = shared.Host.Mail
-	defaultPort := map[string]string{"http": "80", "https": "443"}[o.host.base.Scheme]
-	s.Advertise.HTTP = net.JoinHostPort(o.name+"."+o.host.base.Hostname(), cmp.Or(o.host.base.Port(), defaultPort))
+	s.Advertise = shared.Advertised()
 	s.WebCert, s.WebKey, s.BehindProxy = "", "", true
 	return s, nil
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server"
-	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/host/transfer"
 	"github.com/tradepost-crm/tradepost/server/recovery"
@@ -85,7 +84,7 @@ func beginMove(o *org, r *http.Request) (any, error) {
 	if err = cmp.Or(err, validateMove(m)); err != nil {
 		return nil, err
 	}
-	if s := o.host.settings; m.Sync == config.Advertised(s.Advertise.Sync, s.Listen.Sync) {
+	if s := o.host.settings; m.Sync == s.Advertised().Sync {
 		return nil, app.Invalid("sync", "%s is the host's own address; set the new master's with --sync or --advertise-sync", m.Sync)
 	}
 	if err := withNode(o, runStore, requireOnlyMaster); err != nil {

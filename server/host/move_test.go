@@ -59,7 +59,7 @@ func TestMove_OutAndBackUnderLoad(t *testing.T) {
 	slow(t)
 	t.Parallel()
 	h, ctx, own, office := newHost(t), t.Context(), newSettings(t), newSettings(t)
-	own.WebAddress = "https://crm.example.com"
+	own.URL = "https://crm.example.com"
 	hosted := h.add("acme")
 	verify := seed(t, h, hosted)
 	must(server.Join(ctx, office, auth.RoleReplica, branchToken(t, hosted), quiet))

@@ -57,7 +57,7 @@ func hostName(hostPort string) string {
 }
 
 func (h *Host) isOwnName(host string) bool {
-	return host == h.base.Hostname() || host == "localhost" || host == hostName(h.settings.Advertise.HTTP) || net.ParseIP(host) != nil
+	return host == h.base.Hostname() || host == "localhost" || host == hostName(h.settings.Advertised().Sync) || net.ParseIP(host) != nil
 }
 
 func (h *Host) serveOrg(w http.ResponseWriter, r *http.Request, name string) error {

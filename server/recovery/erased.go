@@ -88,7 +88,7 @@ func runIsolated(ctx context.Context, s config.Settings, id datadir.Identity, di
 	m, err := master.Open(master.Config{
 		Business: rule.Business{SigningKey: revocationKey},
 		Dir:      dir, Node: cert, CA: ca,
-		SyncAddress: config.Advertised(s.Advertise.Sync, s.Listen.Sync), RaftAddress: config.Advertised(s.Advertise.Raft, s.Listen.Raft),
+		SyncAddress: s.Advertised().Sync, RaftAddress: s.Advertised().Raft,
 		Listen: func(string) (net.Listener, error) { return &nullListener{closed: make(chan struct{})}, nil },
 		Dial:   func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed },
 		Now:    env.Now, Rand: env.Rand, // no logger: failures are returned as errors

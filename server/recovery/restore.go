@@ -229,7 +229,7 @@ func StageFiles(
 		return nil, datadir.Errorf("restore", dir, "%v", err)
 	}
 	restoration.Dir, restoration.Node = dir, id.Node
-	restoration.RaftAddress = config.Advertised(s.Advertise.Raft, s.Listen.Raft)
+	restoration.RaftAddress = s.Advertised().Raft
 	restoration.Now, restoration.Rand = env.Now(), env.Rand
 	restored, err := restoration.Run(ctx)
 	if err == nil {

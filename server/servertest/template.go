@@ -97,11 +97,10 @@ func template(t testing.TB, key templateKey) map[string]templateFile {
 // announceAddresses replaces the template's addresses in the node record, which the master would do a second later.
 func (n *Node) announceAddresses(t testing.TB) {
 	t.Helper()
-	advertise, listen := n.Settings.Advertise, n.Settings.Listen
 	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Cells: []crm.Input{
-		{Field: crm.NodeSyncAddr, Value: crm.TextValue(config.Advertised(advertise.Sync, listen.Sync))},
-		{Field: crm.NodeHTTPAddr, Value: crm.TextValue(config.Advertised(advertise.HTTP, listen.HTTP))},
-		{Field: crm.NodeRaftAddr, Value: crm.TextValue(config.Advertised(advertise.Raft, listen.Raft))},
+		{Field: crm.NodeSyncAddr, Value: crm.TextValue(n.Settings.Advertised().Sync)},
+		{Field: crm.NodeURL, Value: crm.TextValue(n.Settings.NodeURL())},
+		{Field: crm.NodeRaftAddr, Value: crm.TextValue(n.Settings.Advertised().Raft)},
 	}}
 	_, err := n.Backend().Read(t.Context(), app.Local, func(rd *store.Reader) error {
 		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {

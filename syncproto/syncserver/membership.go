@@ -31,7 +31,7 @@ type NodeInfo struct {
 	Role          auth.Role
 	Active        bool
 	SyncAddr      string // host:port
-	HTTPAddr      string
+	URL           string
 	RaftAddr      string
 	Voter         bool    // masters only: it should be a Raft voter
 	ChangedRev    crm.Rev // when the record last changed
@@ -165,7 +165,7 @@ func nodeInfoOf(tx *store.Tx, rec *crm.Record) (NodeInfo, error) {
 		Role:            auth.Role(text(crm.NodeRole)),
 		Active:          text(crm.NodeStatus) != "removed",
 		SyncAddr:        text(crm.NodeSyncAddr),
-		HTTPAddr:        text(crm.NodeHTTPAddr),
+		URL:             text(crm.NodeURL),
 		RaftAddr:        text(crm.NodeRaftAddr),
 		Voter:           text(crm.NodeSuffrage) != "nonvoter",
 		AuditHead:       text(crm.NodeAuditHead),

@@ -60,7 +60,7 @@ var (
 	// delegatedRoles are the roles that the attacker's site may assign.
 	delegatedRoles = []string{"billing", "sales"}
 	// nodeStatusFields are the fields in which a node reports on itself.
-	nodeStatusFields = strings.Fields("sync_address http_address audit_head protocol drained restarted restart_refusal version")
+	nodeStatusFields = strings.Fields("sync_address requested_url audit_head protocol drained restarted restart_refusal version")
 	// usageFields are the fields of an allocation or a credit limit that follow from a site's orders.
 	usageFields = strings.Fields("returned reserved shipped used free")
 )

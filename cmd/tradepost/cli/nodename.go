@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 )
 
 // ResolveNode returns the number of the node that an argument refers to: a number, a Raft ID such
@@ -62,7 +63,7 @@ func isRemoved(n api.Node) bool { return n.Status == "removed" }
 // domain, in lower case.
 func namesOf(n api.Node) []string {
 	names := []string{strings.ToLower(n.Site)}
-	for _, addr := range []string{n.Sync, n.Raft, n.HTTP} {
+	for _, addr := range []string{n.Sync, n.Raft, net.JoinHostPort(nodeurl.Host(n.URL), "")} {
 		if host, _, _ := net.SplitHostPort(strings.ToLower(addr)); host != "" && host != "localhost" && net.ParseIP(host) == nil {
 			short, _, _ := strings.Cut(host, ".")
 			names = append(names, short, host)

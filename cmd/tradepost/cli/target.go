@@ -168,7 +168,7 @@ func (c *Env) selectedContext(useCurrentContext bool) (contexts.Context, error) 
 
 // localURL returns the URL at which this machine reaches the node with settings s.
 func localURL(s config.Settings) string {
-	addr := s.Listen.HTTP
+	addr := s.Listeners().HTTP
 	if host, port, err := net.SplitHostPort(addr); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
 		addr = net.JoinHostPort("127.0.0.1", port)
 	}

@@ -119,7 +119,7 @@ func download(ctx context.Context, host *client.Client, m marker, resumed bool, 
 	// A new ID keeps a delayed commit of the last attempt from succeeding. The files of that attempt stay until the host has
 	// confirmed this, by beginning the new move.
 	m.ID = rand.Text()
-	move := api.OrgMove{ID: m.ID, Sync: config.Advertised(s.Advertise.Sync, s.Listen.Sync), URL: strings.TrimRight(s.URL, "/")}
+	move := api.OrgMove{ID: m.ID, Sync: s.Advertised().Sync, URL: strings.TrimRight(s.URL, "/")}
 	archive, err := host.Orgs().BeginMove(ctx, m.Org, move)
 	if err != nil {
 		return org, err

@@ -16,8 +16,8 @@ export function HeadOfficeNotice({ title, reason }: { title?: string; reason?: s
   const isMaster = useIsMaster();
   const { data: nodes = [] } = useFleet();
   if (isMaster !== false) return null;
-  const master = nodes.find((n) => n.role === "master" && n.http_address && n.reachability !== "unreachable");
-  const { protocol, pathname, search } = window.location;
+  const master = nodes.find((n) => n.role === "master" && n.url && n.reachability !== "unreachable");
+  const { pathname, search } = window.location;
   return (
     <Alert color="blue" title={title ?? i18n.t("These settings are managed at head office")}>
       {reason ??
@@ -25,7 +25,7 @@ export function HeadOfficeNotice({ title, reason }: { title?: string; reason?: s
           "They are read-only at branches, so that someone with access to a branch server cannot grant themselves permissions.",
         )}{" "}
       {master && (
-        <Anchor href={`${protocol}//${master.http_address}${pathname}${search}`} underline="always" inherit>
+        <Anchor href={`${master.url}${pathname}${search}`} underline="always" inherit>
           {i18n.t("Open this page at head office")}
         </Anchor>
       )}

@@ -72,7 +72,7 @@ const checksFailedMessage = "node checks failed"
 func preflightMachine(c *cli.Env, s config.Settings) preflight.Machine {
 	m := preflight.Machine{Dir: s.Dir, Masters: s.Masters, Now: c.Now(), Dial: new(net.Dialer).DialContext}
 	if id, err := datadir.ReadIdentity(s.Dir); err == nil {
-		m.Peers = slices.DeleteFunc(id.Masters, func(a string) bool { return id.Role == auth.RoleMaster && a == cmp.Or(s.Advertise.Sync, s.Listen.Sync) })
+		m.Peers = slices.DeleteFunc(id.Masters, func(a string) bool { return id.Role == auth.RoleMaster && a == s.Advertised().Sync })
 		m.Certificates = []string{filepath.Join(s.Dir, "node.crt")}
 	}
 	if s.WebCert != "" {
@@ -83,12 +83,12 @@ func preflightMachine(c *cli.Env, s config.Settings) preflight.Machine {
 
 // listenAddresses returns the TCP and UDP addresses that a node listens on.
 func listenAddresses(s config.Settings, master bool) (tcp, udp []string) {
-	tcp = []string{s.Listen.HTTP}
+	tcp = []string{s.Listeners().HTTP}
 	if master || s.Relay {
-		tcp = append(tcp, s.Listen.Sync)
+		tcp = append(tcp, s.Listeners().Sync)
 	}
 	if master {
-		tcp = append(tcp, s.Listen.Raft)
+		tcp = append(tcp, s.Listeners().Raft)
 	}
 	if s.Listen.Gossip != "" {
 		tcp, udp = append(tcp, s.Listen.Gossip), append(udp, s.Listen.Gossip)

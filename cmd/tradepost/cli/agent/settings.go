@@ -36,7 +36,6 @@ var stringSettingFlags = []stringSettingFlag{
 		func(s *config.Settings) *string { return &s.Listen.Sync }},
 	{"raft", "listen address for Raft (masters only)", func(s *config.Settings) *string { return &s.Listen.Raft }},
 	{"gossip", "listen address for gossip, UDP and TCP; empty disables gossip", func(s *config.Settings) *string { return &s.Listen.Gossip }},
-	{"advertise-http", "address to advertise for --http", func(s *config.Settings) *string { return &s.Advertise.HTTP }},
 	{"advertise-sync", "address to advertise for --sync", func(s *config.Settings) *string { return &s.Advertise.Sync }},
 	{"advertise-raft", "address to advertise for --raft", func(s *config.Settings) *string { return &s.Advertise.Raft }},
 	{"advertise-gossip", "address to advertise for --gossip", func(s *config.Settings) *string { return &s.Advertise.Gossip }},
@@ -105,7 +104,7 @@ func loadSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.S
 }
 
 // persistedFlags are the flags whose values the data directory stores; see datadir.Network.
-var persistedFlags = []string{"http", "sync", "raft", "gossip", "advertise-http", "advertise-sync", "advertise-raft", "advertise-gossip"}
+var persistedFlags = []string{"http", "sync", "raft", "gossip", "url", "advertise-sync", "advertise-raft", "advertise-gossip"}
 
 // persistedFlagsWithoutConfig are the flags whose stored values apply only if no config file is used.
 var persistedFlagsWithoutConfig = []string{"relay", "web-cert", "web-key", "behind-proxy"}

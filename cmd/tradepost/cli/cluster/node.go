@@ -93,7 +93,7 @@ func nodeGrid(nodes []api.Node, now time.Time) *cli.Grid {
 			rtt = fmt.Sprintf("%.1f ms", n.RTTMillis)
 		}
 		sync, traffic := formatSyncState(syncStateOf(n)), formatTrafficToday(healthOf(n).Traffic, now)
-		g.Add(n.Node, n.Site, n.Role, n.City, nodeState(n), formatLastSeen(n), sync, traffic, rtt, n.HTTP)
+		g.Add(n.Node, n.Site, n.Role, n.City, nodeState(n), formatLastSeen(n), sync, traffic, rtt, n.URL)
 	}
 	return g
 }

@@ -3,9 +3,9 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -95,10 +95,11 @@ func probeFromHere(ctx context.Context, c *cli.Env, cl *client.Client, location 
 // measureRTTs measures round-trip times to a node. It sends no API token, because the node's address may
 // have been reported by a replica and never verified.
 func measureRTTs(ctx context.Context, cl *client.Client, n api.Node) ([]time.Duration, error) {
-	scheme, _, _ := strings.Cut(cl.BaseURL, "://")
-	target := &client.Client{BaseURL: cmp.Or(n.URL, scheme+"://"+n.HTTP), HTTP: cl.HTTP}
+	target := &client.Client{BaseURL: n.URL, HTTP: cl.HTTP}
 	if n.Self {
 		target.BaseURL = cl.BaseURL
+	} else if n.URL == "" {
+		return nil, errors.New("the node has no URL; start it with --url")
 	}
 	return target.WAN().Echo(ctx)
 }

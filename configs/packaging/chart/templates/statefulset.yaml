@@ -47,9 +47,6 @@ spec:
             - --role={{ .Values.role }}
             - --advertise-sync=$(POD).{{ .Values.external.domain | default $inside }}:7400
             - --advertise-raft=$(POD).{{ $inside }}:7401
-            {{- if not (dig "advertise" "http" "" .Values.settings) }}
-            - --advertise-http=$(POD).{{ $inside }}:8400
-            {{- end }}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: TRADEPOST_CONFIG, value: /etc/tradepost/tradepost.yaml}

@@ -45,7 +45,7 @@ export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetN
     [i18n.t("Unlocks after an offline restart"), health.offline_unlock && unlockMethods[health.offline_unlock]],
     [i18n.t("Second copy"), n.role !== "replica" ? undefined : health.second_copy ? i18n.t("Yes") : i18n.t("No")],
     [i18n.t("Version"), health.version],
-    [i18n.t("URL"), n.http_address],
+    [i18n.t("URL"), n.url],
   ];
   return (
     <dl className={css.details}>
