@@ -2,7 +2,6 @@
 dir: /var/lib/tradepost
 city: Amsterdam
 country: NL
-raft_timing: single-region  # voters within 30 ms of each other; otherwise multi-region
 listen:
   sync: 10.1.0.11:7400  # for replicas and joining nodes
   raft: 10.1.0.11:7401  # for the other masters

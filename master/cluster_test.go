@@ -82,7 +82,7 @@ func TestCluster_FollowerCommitsItsOwnEdits(t *testing.T) {
 }
 
 func TestCluster_FollowersDoNotWaitForTheCommitTimeout(t *testing.T) {
-	const commitTimeout = 50 * time.Millisecond // of the single-region preset
+	const commitTimeout = 50 * time.Millisecond // Raft's CommitTimeout
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		var checkpoints sync.WaitGroup
 		defer checkpoints.Wait()

@@ -48,7 +48,6 @@ type Config struct {
 
 	JoinedRaftAddress string // RaftAddress at the time this master joined; "" if unknown
 
-	Preset    string         // Raft timeouts: "single-region" (default) or "multi-region"
 	Volatile  bool           // for tests: keeps the Raft log in memory and skips fsync, so the master cannot restart
 	Protocol  uint16         // highest protocol version to negotiate and activate; default syncproto.MaxVersion; only tests set a higher one
 	Gossip    *gossip.Config // nil disables gossip

@@ -147,7 +147,6 @@ func (m *Master) raftNodeConfig() raftnode.Config {
 		Dial:      m.cfg.Dial,
 		ServerTLS: auth.ServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNRaft),
 		ClientTLS: auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ExpectMaster, auth.ALPNRaft),
-		Preset:    raftnode.TimingPreset(m.cfg.Preset),
 		Volatile:  m.cfg.Volatile,
 		Protocol:  m.cfg.Protocol,
 		Now:       m.cfg.Now,

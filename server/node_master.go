@@ -51,7 +51,6 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		SyncAddress: n.settings.Advertised().Sync,
 		RaftAddress: n.settings.Advertised().Raft,
 		URL:         n.settings.NodeURL(),
-		Preset:      n.settings.RaftTiming,
 		Protocol:    n.env.Protocol,
 		Gossip:      g,
 

@@ -32,10 +32,10 @@ func TestConfig_Origins(t *testing.T) {
 		}
 	}
 	for text, wantErr := range map[string]string{
-		"\nraft_timing: far":             "raft_timing (" + file + ":2)",
-		"\n\nraft_timingg: multi-region": "line 3",
-		"a: &a {b: *a}":                  "unknown setting a",
-		"[":                              "line 1",
+		"\nlog_level: far":     "log_level (" + file + ":2)",
+		"\n\nlog_levell: info": "line 3",
+		"a: &a {b: *a}":        "unknown setting a",
+		"[":                    "line 1",
 	} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))
 		if r := tradepost(t, nil, "", "node", "config", "validate", file); r.code != cli.ExitUsage || !strings.Contains(r.stderr, wantErr) {

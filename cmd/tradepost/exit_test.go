@@ -102,7 +102,6 @@ func TestUsageErrors(t *testing.T) {
 		{"init", "--site"},
 		{"dev --sites 0", "--sites"},
 		{"init --site Head_Office!", "site"},
-		{"init --site hq --raft-timing lan", "raft_timing"},
 		{"init --site hq --http nonsense", "listen.http"},
 		{"init --site hq --config /does/not/exist.yaml", "exist.yaml"},
 		{"join", "TOKEN"},

@@ -152,7 +152,7 @@ groups:
         annotations:
           summary: "The masters held 4 or more leader elections in 15 minutes"
           impact: "Each election delays commits by seconds."
-          description: "Unless the masters are being restarted, check last contact and log fsync on the masters dashboard. Voters more than 30 ms apart need `raft_timing: multi-region`."
+          description: "Unless the masters are being restarted, check last contact and log fsync on the masters dashboard."
       - alert: SlowCommit
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(tradepost_raft_commit_duration_seconds_bucket[5m]))) > 0.25 + 3 * (quantile by (instance) (0.5, histogram_quantile(0.5, rate(tradepost_raft_append_rpc_duration_seconds_bucket[5m])) >= 0) or 0 * max by (instance) (tradepost_raft_is_leader))
         for: 10m

@@ -212,7 +212,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          description: 'Unless the masters are being restarted, check last contact and log fsync on the masters dashboard. Voters more than 30 ms apart need `raft_timing: multi-region`.'
+          description: 'Unless the masters are being restarted, check last contact and log fsync on the masters dashboard.'
           impact: Each election delays commits by seconds.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#leaderchurn
           summary: The masters held 4 or more leader elections in 15 minutes

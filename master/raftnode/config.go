@@ -18,21 +18,6 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A TimingPreset selects Raft timeouts for the network latency between voters; see presetTimings.
-type TimingPreset string
-
-const (
-	presetSingleRegion TimingPreset = "single-region" // voters within about 30 ms of each other; the default
-	presetMultiRegion  TimingPreset = "multi-region"  // voters up to about 150 ms apart
-)
-
-// presetTimings holds the Raft timeouts of each preset. The leader lease must not exceed the heartbeat
-// timeout.
-var presetTimings = map[TimingPreset]struct{ heartbeat, lease, commit time.Duration }{
-	presetSingleRegion: {1500 * time.Millisecond, 750 * time.Millisecond, 50 * time.Millisecond},
-	presetMultiRegion:  {3 * time.Second, 1500 * time.Millisecond, 100 * time.Millisecond},
-}
-
 // A Config configures a Node.
 type Config struct {
 	Business decide.MatchingBusiness
@@ -45,14 +30,12 @@ type Config struct {
 	Dial        func(ctx context.Context, addr string) (net.Conn, error) // connects to another master's Address
 	ServerTLS   *tls.Config                                              // TLS for Listen; nil means plaintext, for tests
 	ClientTLS   *tls.Config                                              // TLS for Dial; nil means plaintext, for tests
-	Preset      TimingPreset                                             // default single-region
 	Volatile    bool                                                     // keeps the log in memory and skips fsync, for tests
 	Protocol    uint16                                                   // highest supported cluster version; default syncproto.MaxVersion
 	MemoryStore *raft.InmemStore                                         // backs a Volatile log across restarts in tests; default: a new store
 	Now         func() time.Time                                         // default time.Now; used only to measure durations
 	Logger      *slog.Logger                                             // default: discard
 	OpenLog     func(dir string) (raftlog.Store, error)                  // replaces the log, so that tests can inject disk faults; optional
-	Tune        func(*raft.Config)                                       // overrides the preset's Raft settings; optional
 	Fatal       func(error)                                              // must end the process; called at most once
 	Observe     Observer
 
@@ -97,9 +80,6 @@ func (o Observer) verified() {
 }
 
 func (cfg Config) withDefaults() Config {
-	if cfg.Preset == "" {
-		cfg.Preset = presetSingleRegion
-	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
@@ -119,9 +99,6 @@ func (cfg Config) validate() error {
 	invalid := func(item, message string) error {
 		return &crm.Error{Code: crm.CodeInvalid, Op: "open Raft node", Item: item, Message: message}
 	}
-	if _, ok := presetTimings[cfg.Preset]; !ok {
-		return invalid("raft_timing", fmt.Sprintf("must be single-region or multi-region, got %q", cfg.Preset))
-	}
 	if NodeOf(cfg.ID) == 0 {
 		return invalid("id", fmt.Sprintf("must have the form node-<number>, got %q", cfg.ID))
 	}
@@ -132,20 +109,16 @@ func (cfg Config) validate() error {
 }
 
 func (cfg Config) raftConfig() *raft.Config {
-	t := presetTimings[cfg.Preset]
 	c := raft.DefaultConfig()
 	c.LocalID = cfg.ID
-	c.HeartbeatTimeout, c.ElectionTimeout = t.heartbeat, t.heartbeat
-	c.LeaderLeaseTimeout, c.CommitTimeout = t.lease, t.commit
+	c.HeartbeatTimeout, c.ElectionTimeout = minElectionTimeout, minElectionTimeout // see timingLoop
+	c.LeaderLeaseTimeout, c.CommitTimeout = minElectionTimeout, 50*time.Millisecond
 	c.MaxAppendEntries = 64
 	c.BatchApplyCh = true
 	c.NoSnapshotRestoreOnStart = true // the FSM's database is the snapshot
 	c.NoLegacyTelemetry = true
 	c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = cfg.TrailingLogs, cfg.SnapshotThreshold, cfg.SnapshotInterval
 	c.Logger = newRaftLogger(cfg.Logger)
-	if cfg.Tune != nil {
-		cfg.Tune(c)
-	}
 	return c
 }
 

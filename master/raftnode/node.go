@@ -188,11 +188,13 @@ func (rn *Node) electIfAlone() error {
 	return errors.Join(rn.raft.ReloadConfig(raised), rn.raft.ReloadConfig(config))
 }
 
-// Run commits evaluated entries, compares state hashes, publishes leader changes and disconnects removed
-// masters until ctx ends.
+// Run commits evaluated entries, compares state hashes, publishes leader changes, adjusts timeouts and disconnects
+// removed masters until ctx ends.
 func (rn *Node) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
-	for _, loop := range []func(context.Context){rn.fsm.commitLoop, rn.watchLeader, rn.compareLoop, rn.commitNoticeLoop, rn.watchRemovals} {
+	for _, loop := range []func(context.Context){
+		rn.fsm.commitLoop, rn.watchLeader, rn.compareLoop, rn.commitNoticeLoop, rn.watchRemovals, rn.timingLoop,
+	} {
 		wg.Go(func() {
 			defer concurrency.Recover(rn.cfg.Logger, rn.Fail)
 			loop(ctx)

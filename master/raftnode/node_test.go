@@ -528,9 +528,8 @@ func TestRaftNode_CallsObserver(t *testing.T) {
 
 func TestRaftNode_RejectsInvalidConfig(t *testing.T) {
 	for item, edit := range map[string]func(*Config){
-		"raft_timing": func(c *Config) { c.Preset = "galaxy" },
-		"id":          func(c *Config) { c.ID = "m1" },
-		"address":     func(c *Config) { c.Address = "" },
+		"id":      func(c *Config) { c.ID = "m1" },
+		"address": func(c *Config) { c.Address = "" },
 	} {
 		cfg := Config{Business: rule.Business{}, Dir: t.TempDir(), ID: ServerID(1), Address: raftAddress(1)}
 		edit(&cfg)

@@ -46,6 +46,8 @@ type stream struct {
 	logger    *slog.Logger
 	hooks     *streamHooks
 
+	roundTrips roundTrips
+
 	resumable peer.Server // for connRaft and connJobs
 	accepted  chan net.Conn
 	ctx       context.Context // canceled when the stream closes, which aborts all dials and handshakes
@@ -307,7 +309,7 @@ func (c *trackedConn) Close() error {
 func (c *trackedConn) handshake(ctx context.Context, config *tls.Config, wrapTLS func(net.Conn, *tls.Config) *tls.Conn, afterHandshake func() error) error {
 	defer context.AfterFunc(ctx, func() { c.raw.Close() })()
 	if config != nil {
-		tlsConn := wrapTLS(c.raw, config)
+		tlsConn, start := wrapTLS(c.raw, config), time.Now()
 		if err := tlsConn.HandshakeContext(ctx); err != nil {
 			return err
 		}
@@ -315,6 +317,7 @@ func (c *trackedConn) handshake(ctx context.Context, config *tls.Config, wrapTLS
 		if err != nil {
 			return err
 		}
+		c.stream.roundTrips.record(crm.NodeID(id.Node), time.Since(start))
 		c.stream.mu.Lock()
 		c.Conn, c.peer = tlsConn, crm.NodeID(id.Node)
 		c.stream.mu.Unlock()

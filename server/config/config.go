@@ -104,9 +104,8 @@ const maxDepth = 4
 
 // allowedValues lists the values of each enumerated setting, by key.
 var allowedValues = map[string][]string{
-	"raft_timing": {"single-region", "multi-region"},
-	"log_level":   {"debug", "info", "warn", "error"},
-	"log_format":  {"text", "json"},
+	"log_level":  {"debug", "info", "warn", "error"},
+	"log_format": {"text", "json"},
 }
 
 func schemaOf(key string, v reflect.Value, descriptions map[string]string) map[string]any {

@@ -41,7 +41,6 @@ type Settings struct {
 
 	Masters        []string `yaml:"masters"`         // sync addresses of masters and relays to try, in addition to those learned when joining
 	Relay          bool     `yaml:"relay"`           // makes a replica serve other replicas at its sync address
-	RaftTiming     string   `yaml:"raft_timing"`     // the Raft timing of a master: `single-region` or `multi-region`
 	City           string   `yaml:"city"`            // location shown with the node
 	Country        string   `yaml:"country"`         // ISO 3166 code of the city's country
 	LogLevel       string   `yaml:"log_level"`       // minimum log level: `debug`, `info`, `warn` or `error`
@@ -107,20 +106,19 @@ type PeerAddresses struct {
 // Default returns the settings that apply where no file, environment variable or flag says otherwise.
 func Default() Settings {
 	return Settings{
-		Dir:        "tradepost-data",
-		RaftTiming: "single-region",
-		LogLevel:   "info",
-		LogFormat:  "text",
-		Backup:     backup.DefaultSettings(),
-		Traces:     Traces{Sample: 0.01},
-		Scrub:      Scrub{Every: 24 * time.Hour, MBPerSecond: 4},
-		TPM:        "/dev/tpmrm0",
-		AuditMB:    4096,
-		RateLimit:  50_000,
-		FileMB:     100,
-		ReadQuota:  anomaly.DefaultPolicy(),
-		SignIn:     SignIn{IdleTimeout: 30 * time.Minute, MaxAge: 12 * time.Hour},
-		WAN:        probe.Settings{Every: probe.DefaultEvery},
+		Dir:       "tradepost-data",
+		LogLevel:  "info",
+		LogFormat: "text",
+		Backup:    backup.DefaultSettings(),
+		Traces:    Traces{Sample: 0.01},
+		Scrub:     Scrub{Every: 24 * time.Hour, MBPerSecond: 4},
+		TPM:       "/dev/tpmrm0",
+		AuditMB:   4096,
+		RateLimit: 50_000,
+		FileMB:    100,
+		ReadQuota: anomaly.DefaultPolicy(),
+		SignIn:    SignIn{IdleTimeout: 30 * time.Minute, MaxAge: 12 * time.Hour},
+		WAN:       probe.Settings{Every: probe.DefaultEvery},
 		Host: Host{
 			IdleTimeout: 5 * time.Minute,
 			MaxOpen:     100,
@@ -170,7 +168,7 @@ func yamlReason(err error) string {
 // fieldsByEnvVar maps each environment variable that LoadEnv reads to the field that it sets.
 func (s *Settings) fieldsByEnvVar() map[string]*string {
 	return map[string]*string{
-		"TRADEPOST_DIR": &s.Dir, "TRADEPOST_CITY": &s.City, "TRADEPOST_RAFT_TIMING": &s.RaftTiming,
+		"TRADEPOST_DIR": &s.Dir, "TRADEPOST_CITY": &s.City,
 		"TRADEPOST_LOG_LEVEL": &s.LogLevel, "TRADEPOST_LOG_FORMAT": &s.LogFormat, "TRADEPOST_TRACES_ENDPOINT": &s.Traces.Endpoint,
 		"TRADEPOST_WEB_CERT": &s.WebCert, "TRADEPOST_WEB_KEY": &s.WebKey,
 		"TRADEPOST_LISTEN_SYNC": &s.Listen.Sync, "TRADEPOST_LISTEN_RAFT": &s.Listen.Raft,
@@ -208,9 +206,6 @@ const (
 func (s *Settings) Validate() error {
 	if s.Dir == "" {
 		return Invalid("dir", "a data directory is required")
-	}
-	if !slices.Contains([]string{"single-region", "multi-region"}, s.RaftTiming) {
-		return Invalid("raft_timing", "must be single-region or multi-region, got %q", s.RaftTiming)
 	}
 	if !slices.Contains([]string{"debug", "info", "warn", "error"}, s.LogLevel) {
 		return Invalid("log_level", "must be debug, info, warn or error, got %q", s.LogLevel)

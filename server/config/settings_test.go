@@ -52,7 +52,6 @@ func TestSettings_BadInput(t *testing.T) {
 	}
 	for item, edit := range map[string]func(*config.Settings){
 		"dir":                 func(s *config.Settings) { s.Dir = "" },
-		"raft_timing":         func(s *config.Settings) { s.RaftTiming = "moon" },
 		"log_level":           func(s *config.Settings) { s.LogLevel = "loud" },
 		"log_format":          func(s *config.Settings) { s.LogFormat = "xml" },
 		"listen.http":         func(s *config.Settings) { s.Listen.HTTP = "nowhere" },
@@ -90,7 +89,7 @@ func TestSettings_Precedence(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.LoadEnv(func(name string) (string, bool) { return "Bergen", name == "TRADEPOST_CITY" })
-	if s.City != "Bergen" || s.Country != "NO" || s.RaftTiming != "single-region" {
+	if s.City != "Bergen" || s.Country != "NO" || s.LogFormat != "text" {
 		t.Fatalf("environment over file over default: %+v", s)
 	}
 }

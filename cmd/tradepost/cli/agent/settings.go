@@ -41,8 +41,6 @@ var stringSettingFlags = []stringSettingFlag{
 	{"advertise-gossip", "address to advertise for --gossip", func(s *config.Settings) *string { return &s.Advertise.Gossip }},
 	{"city", "city of the node; init also gives the first site this city and its country", func(s *config.Settings) *string { return &s.City }},
 	{"country", "ISO 3166 country code of the node, for display", func(s *config.Settings) *string { return &s.Country }},
-	{"raft-timing", "Raft timeouts: single-region (voters within 30 ms) or multi-region (masters only)",
-		func(s *config.Settings) *string { return &s.RaftTiming }},
 	{"log-level", "log level: debug, info, warn or error", func(s *config.Settings) *string { return &s.LogLevel }},
 	{"log-format", "log format: text or json", func(s *config.Settings) *string { return &s.LogFormat }},
 }
@@ -69,7 +67,6 @@ func (sf *settingsFlags) register(cmd *cobra.Command) {
 	for _, s := range boolSettingFlags {
 		f.BoolVar(s.field(&sf.values), s.name, false, s.help)
 	}
-	cli.CompleteFlagChoices(cmd, "raft-timing", "single-region", "multi-region")
 	cli.CompleteFlagChoices(cmd, "log-level", "debug", "info", "warn", "error")
 	cli.CompleteFlagChoices(cmd, "log-format", "text", "json")
 }
