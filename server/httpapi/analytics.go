@@ -2,12 +2,12 @@ package httpapi
 
 // analyticsRoutes returns the routes below /api/v1/analytics. A route that scans records uses the query kind
 // "report", so that the concurrency limit of reports applies.
-func (s *Server) analyticsRoutes() []route {
+func analyticsRoutes(cfg *Config) []route {
 	var routes []route
-	routes = append(routes, s.salesAnalysisRoutes()...)
-	routes = append(routes, s.customerAnalysisRoutes()...)
-	routes = append(routes, s.modelRoutes()...)
-	routes = append(routes, s.basketRoutes()...)
-	routes = append(routes, s.referenceRoutes()...)
+	routes = append(routes, salesAnalysisRoutes(cfg)...)
+	routes = append(routes, customerAnalysisRoutes(cfg)...)
+	routes = append(routes, modelRoutes(cfg)...)
+	routes = append(routes, basketRoutes(cfg)...)
+	routes = append(routes, referenceRoutes(cfg)...)
 	return withTag("analytics", routes...)
 }

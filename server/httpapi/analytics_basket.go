@@ -2,8 +2,8 @@ package httpapi
 
 import "github.com/tradepost-crm/tradepost/app"
 
-func (s *Server) basketRoutes() []route {
-	a := s.cfg.Analytics
+func basketRoutes(cfg *Config) []route {
+	a := cfg.Analytics
 	return []route{
 		newRoute("GET /api/v1/analytics/rules", "find_association_rules", staff, app.AuditRead,
 			handleCall(a.Rules).withQueryMetrics("report"), "Find products that are bought together"),

@@ -5,8 +5,8 @@ import (
 	"github.com/tradepost-crm/tradepost/app/analytics/reference"
 )
 
-func (s *Server) referenceRoutes() []route {
-	tables := reference.New(s.cfg.Analytics.Columns)
+func referenceRoutes(cfg *Config) []route {
+	tables := reference.New(cfg.Analytics.Columns)
 	return []route{
 		newRoute("GET /api/v1/analytics/reference-tables", "list_reference_tables", staff, app.AuditRead,
 			handleCall(tables.List), "List the reference tables and their match rates", scansEntity),

@@ -5,8 +5,8 @@ import (
 	"github.com/tradepost-crm/tradepost/app/reports"
 )
 
-func (s *Server) salesAnalysisRoutes() []route {
-	a := s.cfg.Analytics
+func salesAnalysisRoutes(cfg *Config) []route {
+	a := cfg.Analytics
 	return []route{
 		newRoute("GET /api/v1/analytics/forecast", "analyze_forecast", staff, app.AuditRead,
 			handleCall(a.Forecast).withQueryMetrics("report"), "Forecast revenue or orders"),
@@ -15,7 +15,7 @@ func (s *Server) salesAnalysisRoutes() []route {
 		newRoute("GET /api/v1/analytics/trends", "analyze_trends", staff, app.AuditRead,
 			handleCall(a.Trends).withQueryMetrics("report"), "List the groups whose revenue grew and shrank most"),
 		newRoute("GET /api/v1/analytics/targets", "analyze_targets", staff, app.AuditRead,
-			handleCall(s.cfg.Reports.Targets).withQueryMetrics("report"), "Get won, pipeline and target for each salesperson"),
+			handleCall(cfg.Reports.Targets).withQueryMetrics("report"), "Get won, pipeline and target for each salesperson"),
 		newRoute("PUT /api/v1/analytics/targets", "set_target", staff, app.AuditEdit,
 			handleCall(reports.SetTarget), "Set or remove a user's monthly target"),
 	}

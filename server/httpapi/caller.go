@@ -127,7 +127,7 @@ const headerUnattended = "Tradepost-Unattended"
 // authenticateStaff authenticates a request by its session cookie or its bearer token.
 func (s *Server) authenticateStaff(r *http.Request, extendSession bool) (caller, error) {
 	c, authenticator := caller{Caller: app.Caller{Channel: app.API}}, s.cfg.Accounts.Authenticator
-	if secret := s.cookie(r, cookieSession); secret != "" && authenticator != nil && r.Header.Get("Authorization") == "" {
+	if secret := s.cookies.get(r, cookieSession); secret != "" && authenticator != nil && r.Header.Get("Authorization") == "" {
 		user, session, pendingMFA, err := authenticator.LookupSession(r.Context(), secret, extendSession && r.Header.Get(headerUnattended) == "")
 		c.Actor, c.Session, c.AuthenticatedAt, c.pendingMFA = user.Email, session.ID, session.AuthenticatedAt, pendingMFA
 		if c.demo = s.isDemoSession(session.Method); c.demo {
@@ -145,7 +145,7 @@ func (s *Server) authenticateStaff(r *http.Request, extendSession bool) (caller,
 
 // authenticateCustomer authenticates a request to the portal.
 func (s *Server) authenticateCustomer(r *http.Request, extendSession bool) (caller, error) {
-	user, session, err := s.cfg.Accounts.Portal.LookupSession(r.Context(), s.cookie(r, cookieCustomer), extendSession)
+	user, session, err := s.cfg.Accounts.Portal.LookupSession(r.Context(), s.cookies.get(r, cookieCustomer), extendSession)
 	if err != nil {
 		return caller{}, err
 	}

@@ -27,31 +27,36 @@ func isLocalHTTP(r *http.Request) bool {
 	return loopback && r.TLS == nil && r.Header.Get("X-Forwarded-Proto") != "https"
 }
 
-// cookieName returns the name of a cookie at this node. Browsers share cookies among all ports of
+// cookies reads and writes the cookies of one node.
+type cookies struct {
+	suffix string // see Config.CookieSuffix
+}
+
+// fullName returns the name of a cookie at this node. Browsers share cookies among all ports of
 // a host, so nodes that used the same name would overwrite each other's sessions.
-func (s *Server) cookieName(r *http.Request, name string) string {
-	name += s.cfg.CookieSuffix
+func (cs cookies) fullName(r *http.Request, name string) string {
+	name += cs.suffix
 	if isLocalHTTP(r) {
 		return name
 	}
 	return "__Host-" + name
 }
 
-// setCookie stores secret in a cookie that lasts until the browser closes. An empty secret deletes the
+// set stores secret in a cookie that lasts until the browser closes. An empty secret deletes the
 // cookie.
-func (s *Server) setCookie(w http.ResponseWriter, r *http.Request, name, secret string) {
-	c := http.Cookie{Name: s.cookieName(r, name), Value: secret, Path: "/", Secure: !isLocalHTTP(r), HttpOnly: true, SameSite: http.SameSiteLaxMode}
+func (cs cookies) set(w http.ResponseWriter, r *http.Request, name, secret string) {
+	c := http.Cookie{Name: cs.fullName(r, name), Value: secret, Path: "/", Secure: !isLocalHTTP(r), HttpOnly: true, SameSite: http.SameSiteLaxMode}
 	if secret == "" {
 		c.MaxAge = -1
 	}
 	http.SetCookie(w, &c)
 }
 
-func (s *Server) cookie(r *http.Request, name string) string {
+func (cs cookies) get(r *http.Request, name string) string {
 	if len(r.Header["Cookie"]) == 0 { // saves building the name
 		return ""
 	}
-	c, err := r.Cookie(s.cookieName(r, name))
+	c, err := r.Cookie(cs.fullName(r, name))
 	if err != nil {
 		return ""
 	}

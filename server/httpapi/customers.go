@@ -2,8 +2,8 @@ package httpapi
 
 import "github.com/tradepost-crm/tradepost/app"
 
-func (s *Server) customerAnalysisRoutes() []route {
-	a := s.cfg.Analytics
+func customerAnalysisRoutes(cfg *Config) []route {
+	a := cfg.Analytics
 	return []route{
 		newRoute("GET /api/v1/analytics/rfm", "analyze_rfm", staff, app.AuditRead,
 			handleCall(a.RFM).withQueryMetrics("report"), "Group customers by recency, frequency and monetary value"),

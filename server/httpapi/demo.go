@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // DemoSignInPath is the path of a demo sign-in link. The query parameter "key" holds the secret.
@@ -26,13 +27,14 @@ func (s *Server) demoRoutes() []route {
 	}
 	routes := []route{webPage("GET "+DemoSignInPath, app.AuditSignIn, s.signInDemo),
 		newRoute("POST /demo/call", "", staff, app.AuditAction, handleCall(s.phone.Simulate), "")}
+	controls := demoControls{d}
 	if d.SetOnline != nil {
 		routes = append(routes,
-			newRoute("GET /demo/wan", "", staff, app.AuditDenials, handle(s.showDemoWAN), "", whileLocked),
-			newRoute("PUT /demo/wan", "", staff, app.AuditAction, handleNoResult(s.setDemoWAN), "", whileLocked))
+			newRoute("GET /demo/wan", "", staff, app.AuditDenials, handle(controls.showWAN), "", whileLocked),
+			newRoute("PUT /demo/wan", "", staff, app.AuditAction, handleNoResult(controls.setWAN), "", whileLocked))
 	}
 	if d.MailCatcher != "" {
-		routes = append(routes, newRoute("GET /demo/mail", "", staff, app.AuditDenials, handleStream(s.openMailCatcher), ""))
+		routes = append(routes, newRoute("GET /demo/mail", "", staff, app.AuditDenials, handleStream(controls.openMailCatcher), ""))
 	}
 	for i, r := range routes {
 		routes[i].serve = func(x *exchange) error {
@@ -84,18 +86,19 @@ func (s *Server) isDemoSession(method string) bool {
 	return s.cfg.Demo != nil && method == identity.MethodDemo
 }
 
-func (s *Server) openMailCatcher(x *exchange, _ app.None) error {
-	http.Redirect(x, x.r, s.cfg.Demo.MailCatcher, http.StatusFound)
+// demoControls serves the switches and links that the web app shows in a demo.
+type demoControls struct{ *config.Demo }
+
+func (d demoControls) openMailCatcher(x *exchange, _ app.None) error {
+	http.Redirect(x, x.r, d.MailCatcher, http.StatusFound)
 	return nil
 }
 
-func (s *Server) showDemoWAN(*exchange, app.None) (demoWAN, error) {
-	d := s.cfg.Demo
+func (d demoControls) showWAN(*exchange, app.None) (demoWAN, error) {
 	return demoWAN{Online: new(d.Online()), Satellite: new(d.Satellite())}, nil
 }
 
-func (s *Server) setDemoWAN(_ *exchange, in demoWAN) error {
-	d := s.cfg.Demo
+func (d demoControls) setWAN(_ *exchange, in demoWAN) error {
 	if in.Satellite != nil {
 		if err := d.SetSatellite(*in.Satellite); err != nil || in.Online == nil {
 			return err

@@ -7,8 +7,8 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel/document"
 )
 
-func (s *Server) documentRoutes() (routes []route) {
-	d := s.cfg.Documents
+func documentRoutes(cfg *Config) (routes []route) {
+	d := cfg.Documents
 	for _, entity := range document.Entities {
 		path, name, audience := "GET /api/v1/"+entity+"/{id}/", strings.ReplaceAll(entity, "_", " "), staff
 		if entity == "invoice" || entity == "credit_note" {

@@ -15,8 +15,8 @@ import (
 
 // emailRoutes returns the routes for email. Every node writes and shows email, but only masters hold the credentials of
 // mailboxes.
-func (s *Server) emailRoutes() []route {
-	composer := email.Composer{Files: records.Files{DetectType: http.DetectContentType}, PDF: s.cfg.Documents.PDF}
+func emailRoutes(cfg *Config) []route {
+	composer := email.Composer{Files: records.Files{DetectType: http.DetectContentType}, PDF: cfg.Documents.PDF}
 	routes := []route{
 		newRoute("PUT /api/v1/mail-providers/{name}", "set_mail_provider", admins, app.AuditAction,
 			handleCall(email.SetProvider), "Save the company's OAuth client for Google or Microsoft", needsRecentLogin),
@@ -26,7 +26,7 @@ func (s *Server) emailRoutes() []route {
 			handleCall(email.ResyncMailbox), "Read a mailbox again from its start"),
 	}
 	for i := range routes {
-		routes[i].handler = routes[i].onlyIf(s.cfg.App.Env().Master, "manage mailboxes", "a master")
+		routes[i].handler = routes[i].onlyIf(cfg.App.Env().Master, "manage mailboxes", "a master")
 	}
 	return withTag("email", append(routes,
 		newRoute("POST /api/v1/mailboxes", "add_mailbox", staff, app.AuditAction,

@@ -3,8 +3,8 @@ package httpapi
 import "github.com/tradepost-crm/tradepost/app"
 
 // mirrorRoutes returns the routes for the PostgreSQL mirror.
-func (s *Server) mirrorRoutes() []route {
-	m := s.cfg.Mirror
+func mirrorRoutes(cfg *Config) []route {
+	m := cfg.Mirror
 	atMaster := func(h handler) handler { return h.onlyIf(m != nil, "manage the PostgreSQL mirror", "a master") }
 	return withTag("mirror",
 		newRoute("GET /api/v1/mirror", "get_mirror", admins, app.AuditDenials, atMaster(handleCall(m.Status)),

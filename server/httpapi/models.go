@@ -3,9 +3,9 @@ package httpapi
 import "github.com/tradepost-crm/tradepost/app"
 
 // modelRoutes returns the routes for scores and models. Every node serves models, but only masters change them.
-func (s *Server) modelRoutes() []route {
-	a := s.cfg.Analytics
-	atMaster := func(h handler) handler { return h.onlyIf(s.cfg.App.Env().Master, "manage models", "a master") }
+func modelRoutes(cfg *Config) []route {
+	a := cfg.Analytics
+	atMaster := func(h handler) handler { return h.onlyIf(cfg.App.Env().Master, "manage models", "a master") }
 	return []route{
 		newRoute("GET /api/v1/analytics/scores", "rank_records", staff, app.AuditRead,
 			handleCall(a.Scores).withQueryMetrics("report"), "Rank open records by the probability of an outcome"),

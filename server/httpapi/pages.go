@@ -186,14 +186,14 @@ func (s *Server) beginOpenID(x *exchange, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	s.setCookie(x, r, cookieChallenge, secret)
+	s.cookies.set(x, r, cookieChallenge, secret)
 	http.Redirect(x, r, providerURL, http.StatusSeeOther)
 	return nil
 }
 
 // finishOpenID handles GET /signin/openid/{provider}/callback, where the provider sends the browser back.
 func (s *Server) finishOpenID(x *exchange, r *http.Request) error {
-	provider, challenge := r.PathValue("provider"), s.cookie(r, cookieChallenge)
+	provider, challenge := r.PathValue("provider"), s.cookies.get(r, cookieChallenge)
 	q := r.URL.Query()
 	state, code := q.Get("state"), q.Get("code")
 	result, err := s.cfg.Accounts.Authenticator.FinishOpenID(r.Context(), clientInfo(r), provider, challenge, state, code)

@@ -3,9 +3,9 @@ package httpapi
 import "github.com/tradepost-crm/tradepost/app"
 
 // pluginRoutes returns the routes for plug-ins. Every node runs them, but only a master changes them.
-func (s *Server) pluginRoutes() []route {
-	host := s.cfg.Plugins
-	atMaster := func(h handler) handler { return h.onlyIf(s.cfg.App.Env().Master, "manage plug-ins", "a master") }
+func pluginRoutes(cfg *Config) []route {
+	host := cfg.Plugins
+	atMaster := func(h handler) handler { return h.onlyIf(cfg.App.Env().Master, "manage plug-ins", "a master") }
 	routes := withTag("plugins",
 		newRoute("GET /api/v1/plugins", "list_plugins", staff, app.AuditRead, handleRead("", host.List), "List plug-ins"),
 		newRoute("POST /api/v1/plugins", "install_plugin", admins, app.AuditAction,

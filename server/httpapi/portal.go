@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -54,12 +55,18 @@ func (s *Server) aboutPortal(ctx context.Context) (api.PortalInfo, error) {
 	return api.PortalInfo{Help: help, Company: brand.Name, Logo: brand.Logo, Color: s.cfg.PortalColor, Mail: s.hasMail(ctx, mail.SignIn)}, nil
 }
 
-func (s *Server) requestSignInLink(x *exchange, in api.SignInLinkRequest) error {
-	return s.cfg.Accounts.RequestLink(x.ctx(), clientInfo(x.r), in)
+// customerSessions signs the customers of the portal in and out.
+type customerSessions struct {
+	accounts *accounts.Service
+	cookies  cookies
 }
 
-func (s *Server) signInCustomer(x *exchange, in api.PortalSignInRequest) (out api.PortalCustomer, err error) {
-	portal := s.cfg.Accounts.Portal
+func (s customerSessions) requestLink(x *exchange, in api.SignInLinkRequest) error {
+	return s.accounts.RequestLink(x.ctx(), clientInfo(x.r), in)
+}
+
+func (s customerSessions) signIn(x *exchange, in api.PortalSignInRequest) (out api.PortalCustomer, err error) {
+	portal := s.accounts.Portal
 	var customer identity.PortalSignInResult
 	if in.Link != "" {
 		customer, err = portal.SignInWithLink(x.ctx(), clientInfo(x.r), in.Link)
@@ -76,40 +83,40 @@ func (s *Server) signInCustomer(x *exchange, in api.PortalSignInRequest) (out ap
 		_ = portal.EndSession(customer.Session.ID) // safe to ignore: the session secret was never sent
 		return out, err
 	}
-	if _, previous, err := portal.LookupSession(x.ctx(), s.cookie(x.r, cookieCustomer), false); err == nil {
+	if _, previous, err := portal.LookupSession(x.ctx(), s.cookies.get(x.r, cookieCustomer), false); err == nil {
 		if err := portal.EndSession(previous.ID); err != nil {
 			return out, err
 		}
 	}
-	s.setCookie(x, x.r, cookieCustomer, customer.Secret)
+	s.cookies.set(x, x.r, cookieCustomer, customer.Secret)
 	return out, nil
 }
 
-func (s *Server) showCustomer(x *exchange, _ app.None) (api.PortalCustomer, error) {
-	customer, _, err := s.cfg.Accounts.Portal.LookupSession(x.ctx(), s.cookie(x.r, cookieCustomer), true)
+func (s customerSessions) show(x *exchange, _ app.None) (api.PortalCustomer, error) {
+	customer, _, err := s.accounts.Portal.LookupSession(x.ctx(), s.cookies.get(x.r, cookieCustomer), true)
 	if err != nil {
 		return api.PortalCustomer{}, err
 	}
 	return api.PortalCustomer{ID: x.call.Disclose("contact", customer.ID), Name: customer.Name}, nil
 }
 
-func (s *Server) signOutCustomer(x *exchange, _ app.None) error {
-	err := s.cfg.Accounts.Portal.EndSession(x.call.Session)
+func (s customerSessions) signOut(x *exchange, _ app.None) error {
+	err := s.accounts.Portal.EndSession(x.call.Session)
 	if err == nil {
-		s.setCookie(x, x.r, cookieCustomer, "")
+		s.cookies.set(x, x.r, cookieCustomer, "")
 	}
 	return err
 }
 
-// setCustomerPassword sets the signed-in customer's password. It requires a recent sign-in, for example
+// setPassword sets the signed-in customer's password. It requires a recent sign-in, for example
 // with a new sign-in link.
-func (s *Server) setCustomerPassword(x *exchange, in api.PasswordRequest) error {
-	if err := x.call.RequireRecentSession(s.now()); err != nil {
+func (s customerSessions) setPassword(x *exchange, in api.PasswordRequest) error {
+	if err := x.call.RequireRecentSession(x.call.App.Now()); err != nil {
 		return err
 	}
-	_, session, err := s.cfg.Accounts.Portal.LookupSession(x.ctx(), s.cookie(x.r, cookieCustomer), true)
+	_, session, err := s.accounts.Portal.LookupSession(x.ctx(), s.cookies.get(x.r, cookieCustomer), true)
 	if err != nil {
 		return err
 	}
-	return s.cfg.Accounts.Portal.SetPassword(x.ctx(), session, in.Password)
+	return s.accounts.Portal.SetPassword(x.ctx(), session, in.Password)
 }

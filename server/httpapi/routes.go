@@ -25,10 +25,10 @@ import (
 
 // routes returns all routes of the API.
 func (s *Server) routes() []route {
-	return slices.Concat(s.recordRoutes(), s.salesRoutes(), campaignRoutes(), s.documentRoutes(), s.reportRoutes(),
-		s.analyticsRoutes(), s.jobRoutes(), s.webhookRoutes(), s.mirrorRoutes(), s.workflowRoutes(),
-		s.emailRoutes(), s.accountRoutes(), s.privacyRoutes(), subscriptionRoutes(),
-		s.nodeRoutes(), s.membershipRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes(), s.pluginRoutes(),
+	return slices.Concat(s.recordRoutes(), s.salesRoutes(), campaignRoutes(), documentRoutes(&s.cfg), s.reportRoutes(),
+		analyticsRoutes(&s.cfg), s.jobRoutes(), webhookRoutes(&s.cfg), mirrorRoutes(&s.cfg), workflowRoutes(&s.cfg),
+		emailRoutes(&s.cfg), s.accountRoutes(), s.privacyRoutes(), subscriptionRoutes(),
+		s.nodeRoutes(), s.membershipRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes(), pluginRoutes(&s.cfg),
 		s.phoneRoutes(), s.webFormRoutes(), s.companyRoutes())
 }
 
@@ -254,14 +254,15 @@ func (s *Server) accountRoutes() []route {
 
 // portalOnlyRoutes returns the routes that exist only in the portal.
 func (s *Server) portalOnlyRoutes() []route {
+	sessions := customerSessions{s.cfg.Accounts, s.cookies}
 	routes := withTag("portal",
 		newRoute("GET /api/v1/about", "portal_about", anyone, app.AuditDenials, handleNoInput(s.aboutPortal), "Get the name, logo and color of the portal"),
-		newRoute("POST /api/v1/link", "portal_request_link", anyone, app.AuditSignIn, handleNoResult(s.requestSignInLink), "Request a sign-in link by email"),
-		newRoute("POST /api/v1/session", "portal_sign_in", anyone, app.AuditSignIn, handle(s.signInCustomer), "Sign in with a link or a password", created),
-		newRoute("GET /api/v1/session", "portal_get_session", staffAndCustomers, app.AuditRead, handle(s.showCustomer), "Get the customer who is signed in"),
-		newRoute("DELETE /api/v1/session", "portal_sign_out", staffAndCustomers, app.AuditSignIn, handleNoResult(s.signOutCustomer), "Sign out"),
+		newRoute("POST /api/v1/link", "portal_request_link", anyone, app.AuditSignIn, handleNoResult(sessions.requestLink), "Request a sign-in link by email"),
+		newRoute("POST /api/v1/session", "portal_sign_in", anyone, app.AuditSignIn, handle(sessions.signIn), "Sign in with a link or a password", created),
+		newRoute("GET /api/v1/session", "portal_get_session", staffAndCustomers, app.AuditRead, handle(sessions.show), "Get the customer who is signed in"),
+		newRoute("DELETE /api/v1/session", "portal_sign_out", staffAndCustomers, app.AuditSignIn, handleNoResult(sessions.signOut), "Sign out"),
 		newRoute("POST /api/v1/password", "portal_set_password", staffAndCustomers, app.AuditAction,
-			handleNoResult(s.setCustomerPassword), "Set your password"),
+			handleNoResult(sessions.setPassword), "Set your password"),
 	)
 	routes = append(routes, conversationRoutes()...)
 	for i := range routes {

@@ -35,8 +35,8 @@ const (
 
 // A Server serves the HTTP API of one node.
 //
-// Its methods are spread over one file for each area of the API, so that a route is declared beside its handlers.
-// Most of those files only bind routes to the use cases in [Config], and have no state of their own.
+// Each area of the API has a file that declares its routes beside their handlers. An area that only binds routes to
+// use cases needs no method: it is a function of the [Config].
 type Server struct {
 	cfg         Config
 	log         *slog.Logger
@@ -47,6 +47,7 @@ type Server struct {
 	limiter     *rateLimiter
 	concurrency concurrencyLimits
 	serving     *Serving
+	cookies     cookies
 	phone       phone.Service
 	forms       *webform.Service
 
@@ -73,6 +74,7 @@ func New(cfg Config) (*Server, error) {
 		requestIDPrefix: newRequestIDPrefix(env.Rand),
 		stopping:        make(chan struct{}),
 		concurrency:     newConcurrencyLimits(cfg.Hosted, cfg.Quota),
+		cookies:         cookies{cfg.CookieSuffix},
 		forms:           webform.New(),
 	}
 	var errs [3]error

@@ -15,7 +15,7 @@ import (
 
 func (x *exchange) toLogin(p api.Authentication) identity.Login {
 	return identity.Login{Email: p.Email, Password: p.Password, Code: p.Code, DeviceTime: p.DeviceTime,
-		Passkey: p.Passkey, FlowSecret: x.server.cookie(x.r, cookieChallenge)}
+		Passkey: p.Passkey, FlowSecret: x.server.cookies.get(x.r, cookieChallenge)}
 }
 
 func (s *Server) signIn(x *exchange, in api.SignInRequest) (api.Session, error) {
@@ -44,16 +44,16 @@ func (s *Server) completeSignIn(x *exchange, result identity.SignInResult, err e
 		_, _ = authenticator.EndSession(result.Session.ID) // safe to ignore: the session secret was never sent
 		return err
 	}
-	if oldSecret := s.cookie(x.r, cookieSession); oldSecret != "" {
+	if oldSecret := s.cookies.get(x.r, cookieSession); oldSecret != "" {
 		if _, previous, _, err := authenticator.LookupSession(x.ctx(), oldSecret, false); err == nil && previous.ID != result.Session.ID {
 			if _, err := authenticator.EndSession(previous.ID); err != nil {
 				return err
 			}
 		}
 	}
-	s.setCookie(x, x.r, cookieSession, result.Secret)
-	if s.cookie(x.r, cookieChallenge) != "" {
-		s.setCookie(x, x.r, cookieChallenge, "")
+	s.cookies.set(x, x.r, cookieSession, result.Secret)
+	if s.cookies.get(x.r, cookieChallenge) != "" {
+		s.cookies.set(x, x.r, cookieChallenge, "")
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func (s *Server) requestPasswordReset(x *exchange, in api.SignInLinkRequest) err
 func (s *Server) beginPasskey(x *exchange, _ app.None) (*protocol.CredentialAssertion, error) {
 	options, secret, err := s.cfg.Accounts.Authenticator.BeginPasskeySignIn(clientInfo(x.r))
 	if err == nil {
-		s.setCookie(x, x.r, cookieChallenge, secret)
+		s.cookies.set(x, x.r, cookieChallenge, secret)
 	}
 	return options, err
 }
@@ -86,7 +86,7 @@ func (s *Server) signOut(x *exchange, _ app.None) error {
 		_, err = s.cfg.Accounts.Authenticator.EndSession(session.ID)
 	}
 	if err == nil {
-		s.setCookie(x, x.r, cookieSession, "")
+		s.cookies.set(x, x.r, cookieSession, "")
 	}
 	return err
 }
@@ -98,7 +98,7 @@ func (s *Server) reauthenticate(x *exchange, in api.Authentication) (api.Session
 	}
 	result, err := s.cfg.Accounts.Authenticator.Reauthenticate(x.ctx(), clientInfo(x.r), session, x.toLogin(in))
 	if err == nil {
-		s.setCookie(x, x.r, cookieSession, result.Secret)
+		s.cookies.set(x, x.r, cookieSession, result.Secret)
 	}
 	return accounts.ToAPISession(result.Session, result.Session.ID), err
 }
@@ -146,7 +146,7 @@ func (s *Server) beginCredential(x *exchange, in api.BeginCredentialRequest) (ou
 		err = app.Invalid("kind", "%q is not passkey or totp", app.Truncate(in.Kind))
 	}
 	if err == nil {
-		s.setCookie(x, x.r, cookieChallenge, secret)
+		s.cookies.set(x, x.r, cookieChallenge, secret)
 	}
 	return out, err
 }
@@ -172,7 +172,7 @@ func (s *Server) addCredential(x *exchange, in api.CredentialRequest) (out api.A
 		renewed, err = authenticator.MarkAuthenticated(session, "password+"+in.Kind)
 	}
 	if err == nil && renewed.Secret != "" {
-		s.setCookie(x, x.r, cookieSession, renewed.Secret)
+		s.cookies.set(x, x.r, cookieSession, renewed.Secret)
 	}
 	return out, err
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // webhookRoutes returns the routes for webhooks and for pausing the job queue, which only masters have.
-func (s *Server) webhookRoutes() []route {
+func webhookRoutes(cfg *Config) []route {
 	routes := slices.Concat(withTag("webhooks",
 		newRoute("GET /api/v1/webhooks", "list_webhooks", admins, app.AuditRead, handleCall(webhook.List), "List webhooks"),
 		newRoute("POST /api/v1/webhooks", "add_webhook", admins, app.AuditAction,
@@ -29,7 +29,7 @@ func (s *Server) webhookRoutes() []route {
 			handleCall(queue.Resume), "Run queued jobs again after a pause or a restore"),
 	))
 	for i := range routes {
-		routes[i].handler = routes[i].onlyIf(s.cfg.App.Env().Master, "manage webhooks and the job queue", "a master")
+		routes[i].handler = routes[i].onlyIf(cfg.App.Env().Master, "manage webhooks and the job queue", "a master")
 	}
 	return routes
 }

@@ -6,8 +6,8 @@ import (
 )
 
 // workflowRoutes returns the routes for workflows. Users reach their runs at every node, but only masters manage them.
-func (s *Server) workflowRoutes() []route {
-	engine := s.cfg.Workflows
+func workflowRoutes(cfg *Config) []route {
+	engine := cfg.Workflows
 	routes := []route{
 		newRoute("POST /api/v1/workflows", "save_workflow", admins, app.AuditAction,
 			handleCall(engine.Save), "Create a workflow or save its next version", needsRecentLogin),
@@ -29,7 +29,7 @@ func (s *Server) workflowRoutes() []route {
 		newRoute("POST /api/v1/workflow-runs/{run}/stop", "stop_workflow_run", admins, app.AuditAction, handleCall(workflow.StopRun), "Stop a run"),
 	}
 	for i := range routes {
-		routes[i].handler = routes[i].onlyIf(s.cfg.App.Env().Master && engine != nil, "manage workflows", "a master")
+		routes[i].handler = routes[i].onlyIf(cfg.App.Env().Master && engine != nil, "manage workflows", "a master")
 	}
 	return withTag("workflows", append(routes,
 		newRoute("GET /api/v1/workflows", "list_workflows", admins, app.AuditRead, handleCall(workflow.List), "List workflows"),
