@@ -9,7 +9,7 @@ var membershipCommands = map[crm.EntityID]string{
 	crm.EntitySite: "`tradepost site add`, `tradepost site update`, `tradepost site lease`, `tradepost site remove`, " +
 		"`tradepost territory grant` or `tradepost territory revoke`",
 	crm.EntityTerritory: "`tradepost territory add` or `tradepost territory rename`",
-	crm.EntityJoinToken: "`tradepost token create` or `tradepost token revoke`",
+	crm.EntityJoinToken: "`tradepost node add` or `tradepost node remove`",
 }
 
 // requireMembershipOperation refuses ordinary record edits that change cluster membership. They would skip

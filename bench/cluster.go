@@ -110,7 +110,7 @@ func (c *cluster) admit(ctx context.Context, s config.Settings, role auth.Role, 
 	if err != nil {
 		return err
 	}
-	_, err = server.Join(ctx, s, role, text, env)
+	_, err = server.Join(ctx, s, text, env)
 	return err
 }
 

@@ -20,6 +20,12 @@ func (n Nodes) List(ctx context.Context) ([]api.Node, error) {
 	return getItems[api.Node](ctx, n.c, request{method: "GET", path: path("nodes")})
 }
 
+// Add creates the join token of a new node, and its site and territory if they are new. Call it on a master.
+// Repeating it revokes the node's earlier token.
+func (n Nodes) Add(ctx context.Context, node api.NewNode) (api.JoinToken, error) {
+	return fetch[api.JoinToken](ctx, n.c, request{method: "POST", path: path("nodes"), body: node})
+}
+
 // Discover asks the node at BaseURL which nodes serve a role. site is the client's location and defaults
 // to the node's site. key identifies the client (see [Failover.Key]) and defaults to the caller's name.
 func (n Nodes) Discover(ctx context.Context, role discovery.Role, site, key string) (api.DiscoveryResponse, error) {

@@ -65,9 +65,15 @@ const (
 	JoinTokenSite   FieldID = 18
 	JoinTokenRole   FieldID = 19
 	JoinTokenUntil  FieldID = 20
-	JoinTokenStatus FieldID = 21 // open, used, revoked
-	JoinTokenNode   FieldID = 22
+	JoinTokenStatus FieldID = 21  // open, used, revoked
+	JoinTokenURL    FieldID = 305 // the URL that the node must have; empty: it declares its own
 )
+
+// JoinRoles are the roles in which a token can let a node join.
+var JoinRoles = []string{"replica", "relay", "master", "nonvoter"}
+
+// JoinActorPrefix returns how the creator of a node's record begins, if the node joined with the given token.
+func JoinActorPrefix(tokenID string) string { return "join:" + tokenID + ":" }
 
 func joinTokenEntity() *Entity {
 	return &Entity{ID: EntityJoinToken, Name: "join_token", Label: "Join token", Plural: "Join tokens",
@@ -77,10 +83,10 @@ func joinTokenEntity() *Entity {
 			newField(JoinTokenID, "token", "Token", Text).with(unique),
 			newField(JoinTokenHash, "hash", "Hash", Text).with(required),
 			newField(JoinTokenSite, "site", "Site", Text).with(required),
-			newField(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
+			newField(JoinTokenRole, "role", "Role", Choice).with(required).with(options(JoinRoles...)),
 			newField(JoinTokenUntil, "until", "Valid until", Instant).with(required),
 			newField(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")),
-			newField(JoinTokenNode, "node", "Node", Integer)}}
+			newField(JoinTokenURL, "url", "URL", Text)}}
 }
 
 // ReplaceNodeAdvice ends the message of an error from which a node may not recover.

@@ -35,6 +35,8 @@ const (
 	maxJoins = 64
 )
 
+const newTokenAdvice = "get a new command: repeat `tradepost node add` at a master, or use Add branch in Settings"
+
 // A joinServer issues certificates to joining nodes.
 type joinServer struct {
 	*base
@@ -163,7 +165,7 @@ func joinActor(req *syncproto.Join) (string, error) {
 	if err != nil {
 		return "", wrapAuthError(err)
 	}
-	return "join:" + req.TokenID + ":" + key, nil
+	return crm.JoinActorPrefix(req.TokenID) + key, nil
 }
 
 // findJoinedNode returns the record of the active node that actor created, if there is one.
@@ -195,22 +197,21 @@ func (s *joinServer) checkToken(tok *crm.Record, req *syncproto.Join, repeated b
 		return &crm.Error{Code: code, Op: "join", Item: "token " + truncateInput(req.TokenID), Message: message}
 	}
 	if tok == nil || !secretMatches(tok, req) {
-		return refuse(CodeJoinToken, "unknown join token; create a new one with `tradepost token create`")
+		return refuse(CodeJoinToken, "unknown join token; "+newTokenAdvice)
 	}
-	expiresAt := tok.Value(crm.JoinTokenUntil).Time()
-	role := auth.Role(req.Role).AssignedRole()
-	switch {
-	case tok.Value(crm.JoinTokenStatus).Str() == "revoked":
-		return refuse(CodeJoinRevoked, "the token was revoked; create a new one with `tradepost token create`")
-	case tok.Value(crm.JoinTokenStatus).Str() != "open" && !repeated:
-		return refuse(CodeJoinUsed, "the token was already used; create a new one with `tradepost token create`")
+	status, expiresAt := tok.Value(crm.JoinTokenStatus).Str(), tok.Value(crm.JoinTokenUntil).Time()
+	granted, url := auth.Role(tok.Value(crm.JoinTokenRole).Str()), tok.Value(crm.JoinTokenURL).Str()
+	switch role := granted.AssignedRole(); {
+	case status == "revoked":
+		return refuse(CodeJoinRevoked, "the token was revoked or replaced; use the latest command for this node, or "+newTokenAdvice)
+	case status != "open" && !repeated:
+		return refuse(CodeJoinUsed, "the token was already used, and works for only one node; "+newTokenAdvice)
 	case s.now().After(expiresAt):
-		return refuse(CodeJoinExpired, fmt.Sprintf("the token expired at %s; create a new one with `tradepost token create`", expiresAt.Format(time.RFC3339)))
-	case tok.Value(crm.JoinTokenRole).Str() != string(role):
-		message := fmt.Sprintf("the token is for role %s, but the node requested role %s; "+
-			"join with the token's role, or create another token",
-			tok.Value(crm.JoinTokenRole).Str(), truncateInput(req.Role))
-		return refuse(CodeJoinRole, message)
+		return refuse(CodeJoinExpired, fmt.Sprintf("the token expired at %s; %s", expiresAt.Format(time.RFC3339), newTokenAdvice))
+	case req.Role != string(granted), granted == auth.RoleReplica && req.Sync != "", role == auth.RoleReplica && req.Raft != "":
+		return refuse(CodeJoinRole, fmt.Sprintf("the token is for a %s; for another role, %s", granted, newTokenAdvice))
+	case url != "" && req.URL != url:
+		return refuse(crm.CodeInvalid, fmt.Sprintf("the token is for %s; for another URL, %s", url, newTokenAdvice))
 	case role == auth.RoleMaster && len(s.cfg.CAKey) == 0:
 		return refuse(crm.CodeForbidden, "this master does not have the cluster's CA key; join through another master")
 	case role == auth.RoleMaster && (req.Raft == "" || req.Sync == ""):
@@ -252,7 +253,8 @@ func (s *joinServer) newNodeRecordID(r *syncserver.Membership, role auth.Role, s
 
 func siteTakenError(site string, n crm.NodeID) error {
 	return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: site,
-		Message: fmt.Sprintf("the site already has a replica (node %d) and can have only one; to replace it, %s", n, crm.ReplaceNodeAdvice)}
+		Message: fmt.Sprintf("the site already has a replica (node %d) and can have only one; a new one can be added after "+
+			"`tradepost node remove %[1]d`, but first %s", n, crm.ReplaceNodeAdvice)}
 }
 
 func (plan joinPlan) buildRequest(tok *crm.Record, version crm.Version, req *syncproto.Join) crm.Request {
@@ -283,8 +285,7 @@ func (plan joinPlan) checkOutcome(o crm.Outcome) error {
 	case o.Kind != crm.Rejected:
 		return nil
 	case o.Code == crm.CodeGuard:
-		const message = "the token was used or revoked while this node was joining; " +
-			"create a new one with `tradepost token create`"
+		const message = "the token was used or revoked while this node was joining; " + newTokenAdvice
 		return &crm.Error{Code: CodeJoinUsed, Op: "join", Message: message}
 	case o.Code == crm.CodeExists:
 		return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: plan.site, Message: "another replica joined this site at the same time"}

@@ -239,7 +239,7 @@ func TestRelay_RemovalDoesNotRemoveItsBranches(t *testing.T) {
 // promoted.
 func TestNonvoter_FollowsAndServes(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
-		joined, cert, err := r.join(r.token("hq", auth.RoleMaster), auth.RoleNonvoter, func(j *syncproto.Join) {
+		joined, cert, err := r.join(r.token("hq", auth.RoleNonvoter), auth.RoleNonvoter, func(j *syncproto.Join) {
 			j.Sync, j.Raft = syncAddress(4), raftAddress(4)
 		})
 		if err != nil || cert.Identity.Role != auth.RoleMaster {
@@ -291,7 +291,7 @@ func TestNonvoter_FollowsAndServes(t *testing.T) {
 func TestNonvoter_DoesNotReplaceAVoter(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
-		_, cert, err := r.join(r.token("hq", auth.RoleMaster), auth.RoleNonvoter, func(j *syncproto.Join) {
+		_, cert, err := r.join(r.token("hq", auth.RoleNonvoter), auth.RoleNonvoter, func(j *syncproto.Join) {
 			j.Sync, j.Raft = syncAddress(2), raftAddress(2)
 		})
 		if err != nil {

@@ -106,7 +106,7 @@ func TestCanaries(t *testing.T) {
 	}
 	_, err = master.Client.Sites().Add(ctx, porto, 0)
 	must(t, err)
-	joinToken, err := master.Client.JoinTokens().Create(ctx, "porto", "replica", time.Hour)
+	joinToken, err := master.Client.Nodes().Add(ctx, api.NewNode{Site: "porto"})
 	must(t, err)
 	join, err := auth.ParseJoinString(joinToken.Token)
 	must(t, err)

@@ -194,10 +194,10 @@ func TestDisaster_BackupFollowsJoinAndImport(t *testing.T) {
 		d.hq.WantColumn(d, "invoice", "", "number", "INV-LISBON-000001")
 
 		servertest.PassTime(2 * time.Minute) // until the backup of the new timeline
-		token, err := d.hq.Client.JoinTokens().Create(d.Context(), "lisbon", "replica", time.Hour)
+		token, err := d.hq.Client.Nodes().Add(d.Context(), api.NewNode{Site: "lisbon"})
 		must(d, err)
 		settings := servertest.Settings(d.T)
-		_, err = server.Join(d.Context(), settings, auth.RoleReplica, token.Token, servertest.Env())
+		_, err = server.Join(d.Context(), settings, token.Token, servertest.Env())
 		must(d, err)
 		d.chooseLatestBackup() // from before the node's first session
 		d.disk = d.TempDir()

@@ -12,7 +12,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/server/servertest"
@@ -167,10 +166,10 @@ func TestEvents_RefuseBadQueriesAndCursorsFromBeforeARecovery(t *testing.T) {
 func TestEvents_FailOverToAnotherMaster(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		first, branch := newPair(t)
-		token, err := first.Client.JoinTokens().Create(t.Context(), "hq", "master", time.Hour)
+		token, err := first.Client.Nodes().Add(t.Context(), api.NewNode{Site: "hq", Role: "master"})
 		must(t, err)
 		s := servertest.Settings(t)
-		_, err = server.Join(t.Context(), s, auth.RoleMaster, token.Token, servertest.Env())
+		_, err = server.Join(t.Context(), s, token.Token, servertest.Env())
 		must(t, err)
 		second, failover := servertest.Start(t, s), &client.Failover{Site: "lisbon", Tokens: map[string]string{}}
 		servertest.Eventually(t, second.App().Ready)

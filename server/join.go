@@ -29,12 +29,16 @@ import (
 // [auth.RoleNonvoter] creates a non-voting master. If the directory already contains a node, Join fails
 // without consuming the token. It retries if a connection breaks, and a failed Join can be repeated with the
 // same directory and token.
-func Join(ctx context.Context, s config.Settings, role auth.Role, joinString string, env config.Env) (datadir.Identity, error) {
+func Join(ctx context.Context, s config.Settings, joinString string, env config.Env) (datadir.Identity, error) {
 	env = env.WithDefaults()
 	parsed, err := auth.ParseJoinString(joinString)
 	if err != nil {
 		return datadir.Identity{}, fmt.Errorf("join: %w", err)
 	}
+	if s, err = JoinSettings(s, joinString, env); err != nil {
+		return datadir.Identity{}, err
+	}
+	role := parsed.Role
 	if err := datadir.Prepare("join", s.Dir); err != nil {
 		return datadir.Identity{}, err
 	}

@@ -19,7 +19,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/lostdata"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server"
@@ -46,10 +45,10 @@ func newRestoreDrill(t *testing.T) *restoreDrill {
 	must(t, err)
 	_, err = d.hq.Client.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
 	must(t, err)
-	token, err := d.hq.Client.JoinTokens().Create(ctx, "porto", "replica", time.Hour)
+	token, err := d.hq.Client.Nodes().Add(ctx, api.NewNode{Site: "porto"})
 	must(t, err)
 	s := servertest.Settings(t)
-	_, err = server.Join(ctx, s, auth.RoleReplica, token.Token, servertest.Env())
+	_, err = server.Join(ctx, s, token.Token, servertest.Env())
 	must(t, err)
 	d.porto = servertest.Start(t, s)
 	for _, n := range []*servertest.Node{d.hq, d.lisbon, d.porto} {

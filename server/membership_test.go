@@ -37,7 +37,7 @@ func testMembershipNoRecordEdits(t *testing.T) {
 		wantRefused("tradepost territory add")(n.Client.Records().Create(ctx, "territory", api.Fields{"code": "north", "name": "North"}, 0))
 		wantRefused("tradepost territory grant")(n.Client.Records().Patch(ctx, "site", site, "", api.Fields{"territories": []string{"headoffice"}}, 0))
 		wantRefused("tradepost site remove")(n.Client.Records().Delete(ctx, "site", site, "", 0))
-		wantRefused("tradepost token create")(n.Client.Records().Create(ctx, "join_token", api.Fields{"token": "t"}, 0))
+		wantRefused("tradepost node add")(n.Client.Records().Create(ctx, "join_token", api.Fields{"token": "t"}, 0))
 		forgedAddress := map[string]json.RawMessage{"url": json.RawMessage(`"https://thief.example"`)}
 		announce := []crm.OpJSON{{Op: "patch", Entity: "node", Record: replica, Fields: forgedAddress}}
 		wantRefused("tradepost node")(n.Client.Records().Mutate(ctx, api.MutationRequest{Intent: "node.announce", Ops: announce}, 0))

@@ -98,7 +98,7 @@ func (n *Node) apiConfig() httpapi.Config {
 	c.Fleet.CA = n.master.CA()
 	c.Masters = operator{n.master, n}
 	c.Recovery = n.dataRecovery()
-	c.CreateJoinToken, c.Thaw = n.createToken, n.master.Thaw
+	c.Fleet.NewJoinToken, c.Thaw = n.newJoinToken, n.master.Thaw
 	c.Backups = &httpapi.Backups{Write: n.WriteSnapshot, Announce: n.announceBackup, Scheduler: n.backups}
 	c.Backups.Import = secondcopy.Importer{App: n.app, Master: n.master, Audit: n.auditArchive}.Import
 	c.Peers = &httpapi.Peers{List: n.peers, Remove: n.master.RemovePeer, TransferLeadership: n.master.TransferLeader}

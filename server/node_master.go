@@ -5,7 +5,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
@@ -106,18 +105,13 @@ func (n *Node) purger() *privacy.Purger {
 	return &privacy.Purger{Node: n.API(), Self: n.id.Node, Purge: n.purgeOutsideStore, Compact: n.master.CompactAndScrub, Logger: n.log()}
 }
 
-func (n *Node) createToken(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
-	if n.env.Hosted && auth.Role(role).AssignedRole() == auth.RoleMaster { // its edits would bypass the quotas
+func (n *Node) newJoinToken(g auth.JoinGrant) (auth.JoinString, crm.Op, error) {
+	if n.env.Hosted && g.Role.AssignedRole() == auth.RoleMaster { // its edits would bypass the quotas
 		const message = "only your provider can add a master to a hosted organization; " +
 			"add a replica, or ask to move to your own server"
-		return api.JoinToken{}, &crm.Error{Code: crm.CodeForbidden, Item: "role", Message: message}
+		return auth.JoinString{}, crm.Op{}, &crm.Error{Code: crm.CodeForbidden, Item: "role", Message: message}
 	}
-	joinString, err := n.master.CreateToken(ctx, "admin", site, auth.Role(role), ttl)
-	if err != nil {
-		return api.JoinToken{}, err
-	}
-	text, err := joinString.Encode()
-	return api.JoinToken{ID: joinString.Token.ID, Token: text, Site: site, Role: role, ExpiresAt: n.env.Now().Add(ttl).UTC()}, err
+	return n.master.NewToken(g)
 }
 
 func (n *Node) peers(ctx context.Context) ([]api.Peer, error) {

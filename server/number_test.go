@@ -3,12 +3,10 @@ package server_test
 import (
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
@@ -89,10 +87,10 @@ func TestNumber_ReplacedDiskStartsNewSeries(t *testing.T) {
 		master = servertest.Start(t, master.Settings)
 		servertest.Eventually(t, master.Backend().Ready)
 		must(t, master.Master().RemoveNode(ctx, "admin", 2))
-		token, err := master.Client.JoinTokens().Create(ctx, "lisbon", "replica", time.Hour)
+		token, err := master.Client.Nodes().Add(ctx, api.NewNode{Site: "lisbon"})
 		must(t, err)
 		settings := servertest.Settings(t)
-		_, err = server.Join(ctx, settings, auth.RoleReplica, token.Token, servertest.Env())
+		_, err = server.Join(ctx, settings, token.Token, servertest.Env())
 		must(t, err)
 		branch = servertest.Start(t, settings)
 		servertest.Eventually(t, branch.Backend().Ready)

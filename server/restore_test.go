@@ -98,9 +98,9 @@ func allocateNumbers(t *testing.T, m *servertest.Node, name string) map[string]s
 	numbers["order"] = number(create("order", api.Fields{"account": account, "order_date": "2026-01-01"}))
 	_, err := m.Client.Sites().Add(ctx, api.NewSite{Name: name, Territories: []string{name}}, 0)
 	must(t, err)
-	token, err := m.Client.JoinTokens().Create(ctx, name, "replica", time.Hour)
+	token, err := m.Client.Nodes().Add(ctx, api.NewNode{Site: name})
 	must(t, err)
-	id, err := server.Join(ctx, servertest.Settings(t), auth.RoleReplica, token.Token, servertest.Env())
+	id, err := server.Join(ctx, servertest.Settings(t), token.Token, servertest.Env())
 	must(t, err)
 	numbers["node"] = fmt.Sprint(id.Node)
 	nodes, err := m.Master().Members(ctx)
@@ -158,7 +158,7 @@ func testRestoreInvalidatesJoinTokens(t *testing.T) {
 	var tokens []string
 	token := func() {
 		servertest.Eventually(t, func() error {
-			created, err := m.Client.JoinTokens().Create(t.Context(), "hq", "replica", time.Hour)
+			created, err := m.Client.Nodes().Add(t.Context(), api.NewNode{Site: "hq"})
 			if err == nil {
 				tokens = append(tokens, created.Token)
 			}
@@ -178,7 +178,7 @@ func testRestoreInvalidatesJoinTokens(t *testing.T) {
 	m = servertest.Start(t, s)
 	for i, want := range []crm.Code{master.CodeJoinUsed, master.CodeJoinToken} {
 		servertest.Eventually(t, func() error {
-			_, err := server.Join(t.Context(), servertest.Settings(t), auth.RoleReplica, tokens[i], servertest.Env())
+			_, err := server.Join(t.Context(), servertest.Settings(t), tokens[i], servertest.Env())
 			if crm.CodeOf(err) != want {
 				return fmt.Errorf("token %d: %w, want %s", i, err, want)
 			}

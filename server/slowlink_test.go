@@ -88,14 +88,14 @@ func (l *slowLink) slowDown(rate int64, resets bool) {
 }
 
 func (l *slowLink) token(role auth.Role) string {
-	token, err := l.hq.Client.JoinTokens().Create(l.t.Context(), "ship", string(role), time.Hour)
+	token, err := l.hq.Client.Nodes().Add(l.t.Context(), api.NewNode{Site: "ship", Role: string(role)})
 	must(l.t, err)
 	return token.Token
 }
 
 func (l *slowLink) join(role auth.Role) {
 	l.t.Helper()
-	_, err := server.Join(l.t.Context(), l.settings, role, l.token(role.AssignedRole()), l.env)
+	_, err := server.Join(l.t.Context(), l.settings, l.token(role), l.env)
 	must(l.t, err)
 }
 
@@ -184,7 +184,7 @@ func TestSlowLink_JoinSurvivesALostResponse(t *testing.T) {
 			l.slowDown(2400, false)
 			token, joined := l.token(auth.RoleReplica), make(chan error, 1)
 			join := func(ctx context.Context, s config.Settings) error {
-				_, err := server.Join(ctx, s, auth.RoleReplica, token, l.env)
+				_, err := server.Join(ctx, s, token, l.env)
 				return err
 			}
 			members := func() int {

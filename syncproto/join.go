@@ -13,7 +13,7 @@ type Join struct {
 	TokenID string
 	Secret  [16]byte
 	CSR     []byte // certificate request, DER
-	Role    string // master or replica; must match the token's role
+	Role    string // must match the token's role
 	City    string
 	Sync    string // host:port at which other nodes reach this one; "" if unreachable
 	URL     string

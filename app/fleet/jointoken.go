@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
 // JoinTokenRef is the input of a use case about one join token.
@@ -16,9 +18,9 @@ type JoinTokenRef struct {
 	ID string `path:"id" doc:"ID of the join token"`
 }
 
-// JoinTokensNeedMaster returns the error for the join token operation op at a branch. It has
+// joinTokensNeedMaster returns the error for the join token operation op at a branch. It has
 // crm.CodeForbidden.
-func JoinTokensNeedMaster(op string) error {
+func joinTokensNeedMaster(op string) error {
 	return &crm.Error{Code: crm.CodeForbidden, Op: op, Message: "join tokens can only be managed at a master: run the command against a master"}
 }
 
@@ -26,9 +28,10 @@ func JoinTokensNeedMaster(op string) error {
 // masters store them; at a branch the error has crm.CodeForbidden.
 func JoinTokens(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.JoinTokenInfo], err error) {
 	if !c.App.Env().Master {
-		return out, JoinTokensNeedMaster("list join tokens")
+		return out, joinTokensNeedMaster("list join tokens")
 	}
-	err = c.ReadAt(ctx, crm.Consistency{Level: crm.Leader}, func(rd *app.Reader) error {
+	c.MarkRoutine()
+	err = c.Read(ctx, func(rd *app.Reader) error {
 		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityJoinToken)) {
 			if err != nil {
 				return err
@@ -36,7 +39,7 @@ func JoinTokens(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api
 			rd.DiscloseRefs(rec.Ref())
 			out.Items = append(out.Items, joinTokenInfo(rec, c.App.Now()))
 		}
-		return nil
+		return addJoinedNodes(rd, out.Items)
 	})
 	c.RecordsScanned += len(out.Items)
 	slices.SortFunc(out.Items, func(a, b api.JoinTokenInfo) int {
@@ -45,9 +48,24 @@ func JoinTokens(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api
 	return out, err
 }
 
+// addJoinedNodes sets the node of each used token.
+func addJoinedNodes(rd *app.Reader, tokens []api.JoinTokenInfo) error {
+	for node, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
+		if err != nil {
+			return err
+		}
+		for i, t := range tokens {
+			if strings.HasPrefix(node.Value(crm.FieldCreatedBy).Str(), crm.JoinActorPrefix(t.ID)) {
+				tokens[i].Node = crm.NodeID(node.Value(crm.NodeNumber).Int())
+			}
+		}
+	}
+	return nil
+}
+
 func joinTokenInfo(rec *crm.Record, now time.Time) api.JoinTokenInfo {
 	t := api.JoinTokenInfo{ID: rec.Value(crm.JoinTokenID).Str(), Site: rec.Value(crm.JoinTokenSite).Str(), Role: rec.Value(crm.JoinTokenRole).Str(),
-		Status: rec.Value(crm.JoinTokenStatus).Str(), ExpiresAt: rec.Value(crm.JoinTokenUntil).Time().UTC()}
+		URL: rec.Value(crm.JoinTokenURL).Str(), Status: rec.Value(crm.JoinTokenStatus).Str(), ExpiresAt: rec.Value(crm.JoinTokenUntil).Time().UTC()}
 	if t.Status == "open" && now.After(t.ExpiresAt) {
 		t.Status = "expired"
 	}
@@ -60,9 +78,9 @@ func joinTokenInfo(rec *crm.Record, now time.Time) api.JoinTokenInfo {
 func RevokeJoinToken(ctx context.Context, c *app.Call, in JoinTokenRef) (none app.None, err error) {
 	const op = "revoke join token"
 	if !c.App.Env().Master {
-		return none, JoinTokensNeedMaster(op)
+		return none, joinTokensNeedMaster(op)
 	}
-	var req crm.Request
+	req := crm.Request{Intent: "token.revoke"}
 	err = c.ReadAt(ctx, crm.Consistency{Level: crm.Leader}, func(rd *app.Reader) error {
 		e := rd.Schema().EntityByID(crm.EntityJoinToken)
 		id, ok, err := rd.Lookup(e, e.FieldByID(crm.JoinTokenID), crm.TextValue(in.ID))
@@ -70,26 +88,22 @@ func RevokeJoinToken(ctx context.Context, c *app.Call, in JoinTokenRef) (none ap
 			return err
 		}
 		if !ok { // the input is not echoed, because it may be a pasted secret
-			return &crm.Error{Code: crm.CodeNotFound, Op: op, Message: "no join token has this ID; `tradepost token list` shows the IDs"}
+			return &crm.Error{Code: crm.CodeNotFound, Op: op, Message: "no join token has this ID; `tradepost node list` shows the IDs"}
 		}
 		_, rec, err := app.LiveRecord(rd.Reader, e.Name, id)
 		if err != nil {
 			return err
 		}
-		if rec.Value(crm.JoinTokenRole).Str() == "master" && c.Tenant {
+		if auth.Role(rec.Value(crm.JoinTokenRole).Str()).AssignedRole() == auth.RoleMaster && c.Tenant {
 			return c.RequireProvider()
 		}
-		switch status := rec.Value(crm.JoinTokenStatus); status.Str() {
+		switch rec.Value(crm.JoinTokenStatus).Str() {
 		case "used":
 			const message = "the token was already used and cannot be used again; " +
 				"find the node that joined with `tradepost node list`, and remove it if necessary"
 			return &crm.Error{Code: crm.CodeGuard, Op: op, Item: in.ID, Message: message}
 		case "open":
-			// The guard prevents a race with a concurrent join.
-			req = crm.Request{Intent: "token.revoke",
-				Guards: []crm.Guard{{Kind: crm.GuardEquals, Entity: e.ID, Record: id, Field: crm.JoinTokenStatus, Value: status}},
-				Ops: []crm.Op{{Kind: crm.OpPatch, Entity: e.ID, Record: id, BaseVersion: rd.Version(rec),
-					Cells: []crm.Input{{Field: crm.JoinTokenStatus, Value: crm.ChoiceValue("revoked")}}}}}
+			addRevocation(rd, &req, rec)
 		}
 		return nil
 	})
@@ -98,4 +112,13 @@ func RevokeJoinToken(ctx context.Context, c *app.Call, in JoinTokenRef) (none ap
 		_, err = c.Commit(ctx, req)
 	}
 	return none, err
+}
+
+// addRevocation makes req revoke an unused token. The guard prevents a race with a concurrent join.
+func addRevocation(rd *app.Reader, req *crm.Request, token *crm.Record) {
+	op := opOn(token, crm.OpPatch, crm.Input{Field: crm.JoinTokenStatus, Value: crm.ChoiceValue("revoked")})
+	op.BaseVersion = rd.Version(token)
+	isOpen := crm.Guard{Kind: crm.GuardEquals, Entity: token.Entity, Record: token.ID,
+		Field: crm.JoinTokenStatus, Value: crm.ChoiceValue("open")}
+	req.Ops, req.Guards = append(req.Ops, op), append(req.Guards, isOpen)
 }

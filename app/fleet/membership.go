@@ -89,13 +89,22 @@ func RemoveSite(ctx context.Context, c *app.Call, in Site) (app.Written, error) 
 // AddTerritory adds a territory.
 func AddTerritory(ctx context.Context, c *app.Call, in api.NewTerritory) (app.Written, error) {
 	return changeMembership(ctx, c, "territory.add", func(rd *app.Reader) ([]crm.Op, error) {
-		if code := crm.FoldCase(in.Code); code == crm.FoldCase(string(crm.HomeShared)) || code == crm.FoldCase(string(crm.HomeHeadOffice)) {
-			return nil, app.Invalid("code", "%q is reserved; choose another code", in.Code)
-		}
-		code := crm.Input{Field: crm.TerritoryCode, Value: crm.TextValue(in.Code)}
-		name := crm.Input{Field: crm.TerritoryName, Value: crm.TextValue(in.Name)}
-		return createOps(rd, crm.EntityTerritory, code, name), nil
+		return territoryOps(rd, in)
 	})
+}
+
+func territoryOps(rd *app.Reader, in api.NewTerritory) ([]crm.Op, error) {
+	if isReservedTerritory(in.Code) {
+		return nil, app.Invalid("code", "%q is reserved; choose another code", in.Code)
+	}
+	code := crm.Input{Field: crm.TerritoryCode, Value: crm.TextValue(in.Code)}
+	name := crm.Input{Field: crm.TerritoryName, Value: crm.TextValue(in.Name)}
+	return createOps(rd, crm.EntityTerritory, code, name), nil
+}
+
+func isReservedTerritory(code string) bool {
+	code = crm.FoldCase(code)
+	return code == crm.FoldCase(string(crm.HomeShared)) || code == crm.FoldCase(string(crm.HomeHeadOffice))
 }
 
 // RenameTerritory changes the display name of a territory.

@@ -43,6 +43,8 @@ type Service struct {
 	Hints func(fleet discovery.Fleet, site string) map[crm.NodeID]discovery.Hint
 	// CA issues extension codes. It is nil on a replica.
 	CA *auth.CA
+	// NewJoinToken returns a token, and the op that makes it valid. It is nil on a replica.
+	NewJoinToken func(auth.JoinGrant) (auth.JoinString, crm.Op, error)
 	// Lease is nil on a master.
 	Lease Lease
 	// Clock may be nil.

@@ -64,22 +64,45 @@ type Finding struct {
 	Bucket    *byte           `json:"bucket,omitempty"`
 }
 
-// A JoinToken lets one new node join the cluster. Token must be kept secret until it is used.
+// DefaultJoinTokenTTL is how long a join token is valid by default.
+const DefaultJoinTokenTTL = 24 * time.Hour
+
+// A NewNode is a request to add a node. For an existing site, City and the territories must be empty or match it.
+type NewNode struct {
+	Site string    `json:"site"`
+	Role string    `json:"role,omitempty" enum:"replica,relay,master,nonvoter" doc:"replica by default"`
+	URL  string    `json:"url,omitempty" doc:"URL that the node must have; by default it declares its own"`
+	TTL  *Duration `json:"ttl,omitempty" doc:"How long the token is valid; 24h by default, at most 720h"`
+
+	City           string   `json:"city,omitempty" doc:"Required to create the site"`
+	Territories    []string `json:"territories,omitempty" doc:"Existing territories of a new site; by default a branch gets a new one"`
+	AllTerritories bool     `json:"all_territories,omitempty" doc:"Give a new site all territories that exist now"`
+}
+
+// A JoinToken lets one new node join the cluster. Token and Command must be kept secret until they are used.
 type JoinToken struct {
-	ID        string    `json:"id"` // not secret; identifies the token in lists and for revocation
-	Token     string    `json:"token"`
-	Site      string    `json:"site"`
-	Role      string    `json:"role"`
-	ExpiresAt time.Time `json:"expires_at"`
+	JoinTokenInfo
+	Token     string `json:"token"`
+	Command   string `json:"command" doc:"Shell command that joins and starts the node"`
+	Replaced  bool   `json:"replaced,omitempty" doc:"An earlier token of the same node was revoked"`
+	LocalOnly bool   `json:"local_only,omitempty" doc:"The masters have only loopback addresses"`
+
+	SiteCreated bool     `json:"site_created,omitempty"`
+	City        string   `json:"city,omitempty"`
+	Country     string   `json:"country,omitempty"`
+	TimeZone    string   `json:"time_zone,omitempty"`
+	Territories []string `json:"territories,omitempty"`
 }
 
 // JoinTokenInfo describes a join token without its secret.
 type JoinTokenInfo struct {
-	ID        string    `json:"id"`
-	Site      string    `json:"site"`
-	Role      string    `json:"role" enum:"master,replica"`
-	Status    string    `json:"status" enum:"open,used,revoked,expired"`
-	ExpiresAt time.Time `json:"expires_at"`
+	ID        string     `json:"id"`
+	Site      string     `json:"site"`
+	Role      string     `json:"role" enum:"replica,relay,master,nonvoter"`
+	URL       string     `json:"url,omitempty"`
+	Status    string     `json:"status" enum:"open,used,revoked,expired"`
+	ExpiresAt time.Time  `json:"expires_at"`
+	Node      crm.NodeID `json:"node,omitempty" doc:"The node that joined with the token"`
 }
 
 // A Peer is a server in the masters' Raft configuration.
@@ -125,13 +148,6 @@ type Health struct {
 	Status  string `json:"status" enum:"live,ready"`
 	Lease   string `json:"lease,omitempty" enum:"open,expiring,read_only,locked" doc:"State of a replica's offline lease"`
 	Warning string `json:"warning,omitempty" doc:"Set when the lease is about to expire or has expired"`
-}
-
-// A JoinTokenRequest asks for a token that lets one new node join.
-type JoinTokenRequest struct {
-	Site string    `json:"site"`
-	Role string    `json:"role" enum:"master,replica"`
-	TTL  *Duration `json:"ttl,omitempty" doc:"How long the token is valid; 1h by default, at most 720h"`
 }
 
 // A TransferLeaderRequest transfers Raft leadership.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/servertest"
@@ -258,7 +257,7 @@ func TestCompletion(t *testing.T) {
 		{"record list account --fields na", "name"},
 		{"territory grant li", "lisbon"},
 		{"territory grant lisbon ib", "iberia"},
-		{"token create --site l", "lisbon"},
+		{"node add l", "lisbon"},
 		{"import accou", "account"},
 		{"record list account -o y", "yaml"},
 		{"import account --mode up", "upsert"},
@@ -326,7 +325,7 @@ func TestOperatorCommands(t *testing.T) {
 	wantContains(t, mustRun(t, d, "wan", "show"), "online")
 
 	mustRun(t, d, "site", "add", "faro")
-	if out := mustRun(t, d, "token", "create", "--site", "faro"); !strings.HasPrefix(out, "tpj1.") || len(strings.Fields(out)) != 1 {
+	if out := mustRun(t, d, "node", "add", "faro"); !strings.HasPrefix(out, "tpj1.") || len(strings.Fields(out)) != 1 {
 		t.Errorf("got %q, want only the join token", out)
 	}
 	branch := d.addBranch("lisbon")
@@ -349,8 +348,8 @@ func TestStatus_BranchWithoutData(t *testing.T) {
 	t.Parallel()
 	d, settings := newTestNode(t), servertest.Settings(t)
 	mustRun(t, d, "site", "add", "lisbon")
-	token := strings.TrimSpace(mustRun(t, d, "token", "create", "--site", "lisbon"))
-	_, err := server.Join(t.Context(), settings, auth.RoleReplica, token, d.Env)
+	token := strings.TrimSpace(mustRun(t, d, "node", "add", "lisbon"))
+	_, err := server.Join(t.Context(), settings, token, d.Env)
 	must(t, err)
 	d.Stop()
 	branch := targetOf(servertest.Start(t, settings, servertest.WithEnv(d.Env)))

@@ -99,7 +99,7 @@ func checkDebugBundleHasNoSecrets(t *testing.T, d *testNode, dir string) {
 	const settings = "dir: %s\ncity: Allowedville\nweb_address: https://hq.example.com\n" +
 		"host:\n  mail: {server: 'mail.example.com:587', from: %s, user: %s, password_file: %s}\n"
 	must(t, os.WriteFile(config, fmt.Appendf(nil, settings, dir, canaries[1], canaries[2], password), 0o600))
-	canaries = append(canaries, strings.TrimSpace(string(readFile(t, d.tokenFile))), strings.TrimSpace(mustRun(t, d, "token", "create", "--site", "hq")))
+	canaries = append(canaries, strings.TrimSpace(string(readFile(t, d.tokenFile))), strings.TrimSpace(mustRun(t, d, "node", "add", "hq")))
 	for _, key := range []string{"ca.key", "node.key"} {
 		canaries = append(canaries, strings.Split(string(readFile(t, filepath.Join(dir, key))), "\n")[2])
 	}

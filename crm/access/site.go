@@ -74,7 +74,7 @@ func siteUses(v crm.View, site crm.Value, now time.Time) (uses []string, err err
 	n, err := countHaving(v, "join_token", field.Status, crm.ChoiceValue("open"), func(r *crm.Record) bool {
 		return r.Value(crm.JoinTokenSite).Equal(site) && !now.After(r.Value(crm.JoinTokenUntil).Time())
 	})
-	add(n, "open join token", "`tradepost token revoke`")
+	add(n, "open join token", "`tradepost node remove`")
 	return uses, err
 }
 

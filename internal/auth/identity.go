@@ -17,15 +17,18 @@ const (
 	RoleMaster  Role = "master"  // Raft voter or non-voting master
 	RoleReplica Role = "replica" // branch office node
 
-	// RoleNonvoter is requested by a master that joins without a vote. It never appears in an identity: the node
-	// gets RoleMaster.
-	RoleNonvoter Role = "nonvoter"
+	// Only join tokens have these roles. See [Role.AssignedRole].
+	RoleNonvoter Role = "nonvoter" // a master that joins without a vote
+	RoleRelay    Role = "relay"    // a replica that serves other replicas
 )
 
-// AssignedRole returns the role assigned to a node that asked to join as r.
+// AssignedRole returns the role in the identity of a node that joins as r.
 func (r Role) AssignedRole() Role {
-	if r == RoleNonvoter {
+	switch r {
+	case RoleNonvoter:
 		return RoleMaster
+	case RoleRelay:
+		return RoleReplica
 	}
 	return r
 }

@@ -9,9 +9,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // A JoinToken is a single-use token that lets one node join. The cluster stores its ID and Hash along with
@@ -53,6 +55,29 @@ func (t JoinToken) String() string { return "join token " + t.ID }
 // LogValue keeps the secret out of structured logs.
 func (t JoinToken) LogValue() slog.Value { return slog.StringValue(t.String()) }
 
+// A JoinGrant is what a join token permits.
+type JoinGrant struct {
+	Site string
+	Role Role
+	URL  string // canonical; if empty, the node declares its own
+	TTL  time.Duration
+}
+
+// The parts of a join command around its token.
+const (
+	joinCommandPrefix = "sudo tradepost join "
+	joinCommandSuffix = " --start"
+)
+
+// JoinCommand returns the shell command that joins with an encoded [JoinString] and starts the node.
+func JoinCommand(joinString string) string { return joinCommandPrefix + joinString + joinCommandSuffix }
+
+// TrimJoinCommand returns the token in the result of [JoinCommand]. A bare token is returned as it is.
+func TrimJoinCommand(text string) string {
+	text = strings.Join(strings.Fields(text), " ")
+	return strings.TrimSuffix(strings.TrimPrefix(text, joinCommandPrefix), joinCommandSuffix)
+}
+
 // A JoinString is what an operator copies to a new node. It is secret until used.
 //
 // Its encoding is a single word of letters, digits, '-', '_' and one '.':
@@ -63,6 +88,8 @@ func (t JoinToken) LogValue() slog.Value { return slog.StringValue(t.String()) }
 //	  4  token id          32  CA pin
 //	 16  token secret       1  number of endpoints, 1 to 16
 //	 then for each endpoint: 1 length, 1 to 255; that many bytes of host:port
+//	 then for each setting that is not empty, in the order of the fields from Role:
+//	  1 index, 1 length, 1 to 255; that many bytes
 //
 //	checksum: the first 4 bytes of SHA-256("tpj" version "." ‖ payload)
 //
@@ -71,6 +98,16 @@ type JoinString struct {
 	Endpoints []string // host:port of masters, in the order to try; 1 to 16, each at most 255 bytes of printable ASCII
 	Token     JoinToken
 	CAPin     [sha256.Size]byte // see Pin
+
+	// Settings of the new node, each at most 255 bytes. The masters enforce Role and URL from their own record.
+	Role          Role
+	URL           string
+	ACMEDirectory string
+}
+
+// settings returns the fields by their index in the encoding.
+func (j *JoinString) settings() []*string {
+	return []*string{(*string)(&j.Role), &j.URL, &j.ACMEDirectory}
 }
 
 const (
@@ -80,7 +117,7 @@ const (
 	joinFixedSize    = 53 // bytes of payload before the endpoints
 	maxEndpoints     = 16
 	maxEndpointLen   = 255
-	maxJoinLength    = 8 << 10 // characters, including white space; the longest valid string has 5,543 without it
+	maxJoinLength    = 8 << 10 // characters, including white space
 )
 
 var joinBase64 = base64.RawURLEncoding.Strict()
@@ -101,6 +138,14 @@ func (j JoinString) Encode() (string, error) {
 	for _, endpoint := range j.Endpoints {
 		payload = append(payload, byte(len(endpoint)))
 		payload = append(payload, endpoint...)
+	}
+	for i, value := range j.settings() {
+		if len(*value) > math.MaxUint8 {
+			return "", newError(CodeJoinStringInvalid, "%.40q is too long for a join token: use at most 255 bytes", *value)
+		}
+		if *value != "" {
+			payload = append(append(payload, byte(i), byte(len(*value))), *value...)
+		}
 	}
 	prefix := joinScheme + strconv.Itoa(joinVersion) + "."
 	return prefix + joinBase64.EncodeToString(append(payload, joinChecksum(prefix, payload)...)), nil
@@ -145,7 +190,7 @@ func unwrapJoin(text string) (version uint64, payload []byte, err error) {
 			return version, payload, nil
 		}
 	}
-	return 0, nil, newError(CodeJoinStringChecksum, "invalid join token (checksum mismatch): copy and paste the entire token instead of typing it")
+	return 0, nil, newError(CodeJoinStringChecksum, "invalid join token (checksum mismatch): it is cut off or mistyped; copy and paste all of it")
 }
 
 func joinChecksum(prefix string, payload []byte) []byte {
@@ -168,6 +213,12 @@ func parseJoinPayload(p []byte) (j JoinString, ok bool) {
 		n := 1 + int(rest[0])
 		j.Endpoints = append(j.Endpoints, string(rest[1:n]))
 		rest = rest[n:]
+	}
+	for i, value := range j.settings() {
+		if len(rest) > 2 && int(rest[0]) == i && rest[1] > 0 && len(rest) >= 2+int(rest[1]) {
+			n := 2 + int(rest[1])
+			*value, rest = string(rest[2:n]), rest[n:]
+		}
 	}
 	return j, len(rest) == 0
 }

@@ -117,7 +117,13 @@ func (c *Cluster) enroll(ctx context.Context, m *Member) error {
 	if err != nil {
 		return err
 	}
-	token, err := n.Master().CreateToken(ctx, setupActor, m.Site, m.Role, time.Hour)
+	role := m.Role
+	if m.IsNonvoter() {
+		role = auth.RoleNonvoter
+	} else if m.settings.Relay {
+		role = auth.RoleRelay
+	}
+	token, err := n.Master().CreateToken(ctx, setupActor, m.Site, role, time.Hour)
 	if err != nil {
 		return err
 	}
@@ -125,11 +131,7 @@ func (c *Cluster) enroll(ctx context.Context, m *Member) error {
 	if err != nil {
 		return err
 	}
-	role := m.Role
-	if m.IsNonvoter() {
-		role = auth.RoleNonvoter
-	}
-	if _, err := server.Join(ctx, m.settings, role, text, m.env(m.host)); err != nil {
+	if _, err := server.Join(ctx, m.settings, text, m.env(m.host)); err != nil {
 		return err
 	}
 	return m.Start()

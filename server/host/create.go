@@ -119,7 +119,7 @@ func join(ctx context.Context, o *org, s config.Settings, token string) error {
 	if other := o.host.routed(auth.ClusterServerName(parsed.CAPin)); other != nil {
 		return alreadyHosted(other)
 	}
-	id, err := server.Join(ctx, s, auth.RoleMaster, token, nodeEnv(o))
+	id, err := server.Join(ctx, s, token, nodeEnv(o))
 	if crm.CodeOf(err) == egress.CodeRefused {
 		return &crm.Error{
 			Code:    egress.CodeRefused,

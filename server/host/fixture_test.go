@@ -190,7 +190,7 @@ func branchToken(t *testing.T, c *client.Client) string {
 	must(c.Sites().Add(t.Context(), api.NewSite{
 		Name: "lisbon", Territories: []string{"iberia"}, SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")},
 	}, 0))
-	return must(c.JoinTokens().Create(t.Context(), "lisbon", "replica", time.Hour)).Token
+	return must(c.Nodes().Add(t.Context(), api.NewNode{Site: "lisbon"})).Token
 }
 
 func addAccount(t *testing.T, c *client.Client) (id string, err error) {

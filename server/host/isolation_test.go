@@ -99,13 +99,13 @@ func TestIsolation_Nodes(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
 	own, foreign := must(auth.ParseJoinString(branchToken(t, h.add("acme")))), must(auth.ParseJoinString(branchToken(t, h.add("globex"))))
-	wantCode(t, errOf(h.client("acme").JoinTokens().Create(t.Context(), headOffice, "master", time.Hour)), crm.CodeForbidden)
+	wantCode(t, errOf(h.client("acme").Nodes().Add(t.Context(), api.NewNode{Site: headOffice, Role: "master"})), crm.CodeForbidden)
 	foreign.CAPin = own.CAPin
-	_, err := server.Join(t.Context(), newSettings(t), auth.RoleReplica, must(foreign.Encode()), quiet)
+	_, err := server.Join(t.Context(), newSettings(t), must(foreign.Encode()), quiet)
 	if err == nil || crm.CodeOf(err) == crm.CodeUnavailable {
 		t.Errorf("another organization's join token: %v", err)
 	}
-	must(server.Join(t.Context(), newSettings(t), auth.RoleReplica, must(own.Encode()), quiet))
+	must(server.Join(t.Context(), newSettings(t), must(own.Encode()), quiet))
 
 	dir := must(h.host.find("globex")).nodeDir()
 	ca := must(auth.LoadCACert(dir))
@@ -229,7 +229,7 @@ func TestPanic_StopsOnlyItsOrganization(t *testing.T) {
 			h, office := newHost(t), newSettings(t)
 			broken, healthy := h.add("acme"), h.add("globex")
 			id := must(addAccount(t, broken))
-			must(server.Join(t.Context(), office, auth.RoleReplica, branchToken(t, broken), quiet))
+			must(server.Join(t.Context(), office, branchToken(t, broken), quiet))
 			h.panicIn.Store(&function)
 			runNode(t, office, quiet)
 			await(t, "the organization to fail", func() bool {

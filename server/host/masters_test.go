@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/client"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
 )
 
@@ -15,7 +14,7 @@ func TestOnlyTheProviderOperatesMasters(t *testing.T) {
 	h := newHost(t)
 	provider := h.add("acme")
 	cookie := accept(provider.BaseURL, must(h.Invite(t.Context(), "acme", "")).Link).Cookies()[0]
-	must(server.Join(t.Context(), newSettings(t), auth.RoleReplica, branchToken(t, provider), quiet))
+	must(server.Join(t.Context(), newSettings(t), branchToken(t, provider), quiet))
 	do := func(request string, credentials ...string) (int, string) {
 		parts := append(strings.Fields(request), "")
 		resp, body := send(parts[0], provider.BaseURL+"/api/v1/"+parts[1], parts[2], credentials...)

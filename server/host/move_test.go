@@ -62,7 +62,7 @@ func TestMove_OutAndBackUnderLoad(t *testing.T) {
 	own.URL = "https://crm.example.com"
 	hosted := h.add("acme")
 	verify := seed(t, h, hosted)
-	must(server.Join(ctx, office, auth.RoleReplica, branchToken(t, hosted), quiet))
+	must(server.Join(ctx, office, branchToken(t, hosted), quiet))
 	branch, _ := startNode(t, office)
 	onPremises := &client.Client{BaseURL: "http://" + own.Listen.HTTP, Token: hosted.Token, HTTP: loopback}
 
@@ -139,7 +139,7 @@ func TestMove_ReplicaSyncsAndRenewsItsCertificateWithoutTheHost(t *testing.T) {
 	slow(t)
 	t.Parallel()
 	h, ctx, own, office := newHost(t), t.Context(), newSettings(t), newSettings(t)
-	must(server.Join(ctx, office, auth.RoleReplica, branchToken(t, h.add("acme")), quiet))
+	must(server.Join(ctx, office, branchToken(t, h.add("acme")), quiet))
 	must(transfer.Out(ctx, h.Client, "acme", own))
 	_, stopMaster := startNode(t, own)
 	n, stopBranch := runNode(t, office, quiet)
@@ -189,7 +189,7 @@ func TestMoveIn_IgnoresTheOldAddressAndPreallocatedSpace(t *testing.T) {
 	})
 	stop()
 	must(transfer.In(ctx, h.Client, "acme", own.Dir))
-	token := must(auth.ParseJoinString(must(hosted.JoinTokens().Create(ctx, "lisbon", "replica", time.Hour)).Token))
+	token := must(auth.ParseJoinString(must(hosted.Nodes().Add(ctx, api.NewNode{Site: "lisbon"})).Token))
 	if want := []string{h.settings.Listen.Sync}; !slices.Equal(token.Endpoints, want) {
 		t.Errorf("the join token has the addresses %v, want %v", token.Endpoints, want)
 	}

@@ -210,7 +210,7 @@ func TestAudit_FailsClosed(t *testing.T) {
 	closeAndReadLog()
 	for _, pattern := range []string{
 		"GET /api/v1/account", "GET /api/v1/account/" + account, "DELETE /api/v1/account/" + account,
-		"GET /api/v1/export?entity=account", "POST /api/v1/tokens", "GET /api/v1/account/" + missingID,
+		"GET /api/v1/export?entity=account", "POST /api/v1/nodes", "GET /api/v1/account/" + missingID,
 	} {
 		method, path, _ := strings.Cut(pattern, " ")
 		status, body := s.request(t, method, path, "x", s.token)

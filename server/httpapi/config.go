@@ -60,22 +60,21 @@ type Config struct {
 	CheckMember func() error
 
 	// Operations on the node and its cluster.
-	Status          func(ctx context.Context) (api.Status, error)
-	Problems        func() []api.NodeProblem // for the sign-in page; may be nil
-	Outbox          func(ctx context.Context) ([]api.OutboxEntry, error)
-	CheckIntegrity  func(ctx context.Context) ([]api.Finding, error)
-	CreateJoinToken func(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error)
-	Thaw            func(ctx context.Context, actor string, n crm.NodeID) error // unfreezes a node, so that one of its disks can resume
-	VerifyAudit     func() (v audit.VerifyResult, signer string, err error)
-	Sign            func(text string) ([]byte, error) // signs text with the node's key and appends the node's certificate
-	Peers           *Peers
-	Masters         Masters
-	Peering         Peering
-	Backups         *Backups
-	WAN             *config.WAN
-	Prober          *probe.Prober
-	Rollouts        *Rollouts
-	Recovery        *records.Recovery
+	Status         func(ctx context.Context) (api.Status, error)
+	Problems       func() []api.NodeProblem // for the sign-in page; may be nil
+	Outbox         func(ctx context.Context) ([]api.OutboxEntry, error)
+	CheckIntegrity func(ctx context.Context) ([]api.Finding, error)
+	Thaw           func(ctx context.Context, actor string, n crm.NodeID) error // unfreezes a node, so that one of its disks can resume
+	VerifyAudit    func() (v audit.VerifyResult, signer string, err error)
+	Sign           func(text string) ([]byte, error) // signs text with the node's key and appends the node's certificate
+	Peers          *Peers
+	Masters        Masters
+	Peering        Peering
+	Backups        *Backups
+	WAN            *config.WAN
+	Prober         *probe.Prober
+	Rollouts       *Rollouts
+	Recovery       *records.Recovery
 
 	Demo         *config.Demo // nil: the demo routes do not exist
 	CookieSuffix string       // appended to cookie names; must differ between nodes that share a host name

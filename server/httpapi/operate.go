@@ -84,8 +84,8 @@ func (s *Server) nodeRoutes() []route {
 			needsRecentLogin),
 		newRoute("POST /api/v1/nodes/{node}/approve", "approve_enrollment", admins, app.AuditAction,
 			handleNoResult(approve), "Let a replica replace its expired certificate, at a master", needsRecentLogin),
-		newRoute("POST /api/v1/tokens", "create_join_token", admins, app.AuditAction,
-			handleCall(s.createJoinToken), "Create a join token for one new node", created, needsRecentLogin),
+		newRoute("POST /api/v1/nodes", "add_node", admins, app.AuditAction,
+			handleCall(c.Fleet.AddNode), "Create the join token of a new node, and its site, at a master", created, needsRecentLogin),
 		newRoute("GET /api/v1/tokens", "list_join_tokens", admins, app.AuditRead,
 			handleCall(fleet.JoinTokens), "List the join tokens without their secrets, at a master"),
 		newRoute("DELETE /api/v1/tokens/{id}", "revoke_join_token", admins, app.AuditAction,
@@ -132,27 +132,6 @@ func (s *Server) outbox(ctx context.Context, c *app.Call, _ app.None) (out api.I
 // nodeCommand adapts a command that targets the node in the path.
 func nodeCommand(command func(ctx context.Context, actor string, n crm.NodeID) error) handler {
 	return handleNoResult(func(x *exchange, in fleet.Node) error { return command(x.ctx(), x.call.Actor, in.Node) })
-}
-
-// The default and maximum lifetime of a join token.
-const (
-	defaultJoinTokenTTL = time.Hour
-	maxJoinTokenTTL     = 30 * 24 * time.Hour
-)
-
-func (s *Server) createJoinToken(ctx context.Context, _ *app.Call, in api.JoinTokenRequest) (api.JoinToken, error) {
-	ttl := time.Duration(*cmp.Or(in.TTL, new(api.Duration(defaultJoinTokenTTL))))
-	switch {
-	case s.cfg.CreateJoinToken == nil:
-		return api.JoinToken{}, fleet.JoinTokensNeedMaster("create join token")
-	case ttl <= 0 || ttl > maxJoinTokenTTL:
-		return api.JoinToken{}, app.Invalid("ttl", "%q is not valid; use a duration such as 24h, up to %s", ttl, maxJoinTokenTTL)
-	case in.Site == "":
-		return api.JoinToken{}, &crm.Error{Code: crm.CodeRequired, Item: "site", Message: "a join token requires a site"}
-	case in.Role != "master" && in.Role != "replica":
-		return api.JoinToken{}, app.Invalid("role", "%q is not master or replica", app.Truncate(in.Role))
-	}
-	return s.cfg.CreateJoinToken(ctx, in.Site, in.Role, ttl)
 }
 
 type peerInput struct {

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/server/servertest"
@@ -33,7 +34,7 @@ func TestOperate_NotOffered(t *testing.T) {
 		s.run(t, scenario{name: pattern, method: method, path: "/api/v1/" + path,
 			status: 404, code: "not_found", want: []string{"not available on this node; use "}})
 	}
-	s.run(t, scenario{name: "join token", method: "POST", path: "/api/v1/tokens", body: `{"site":"Porto","role":"replica"}`,
+	s.run(t, scenario{name: "join token", method: "POST", path: "/api/v1/nodes", body: `{"site":"porto","role":"replica"}`,
 		status: 403, code: "forbidden", want: []string{"against a master"}})
 	s.run(t, scenario{name: "status", method: "GET", path: "/api/v1/status", status: 200, want: []string{`"site":"lisbon"`}})
 	s.run(t, scenario{name: "nodes", method: "GET", path: "/api/v1/nodes", status: 200, want: []string{`"node":1`, `"site":"lisbon"`}})
@@ -71,7 +72,7 @@ func TestOperate(t *testing.T) {
 	must(t, err)
 	peers, err := c.Raft().Peers(ctx)
 	must(t, err)
-	token, err := c.JoinTokens().Create(ctx, "lisbon", "replica", 2*time.Hour)
+	token, err := c.Nodes().Add(ctx, api.NewNode{Site: "lisbon", TTL: new(api.Duration(2 * time.Hour))})
 	must(t, err)
 	links, err := c.SimulatedWAN().Links(ctx)
 	must(t, err)
@@ -90,11 +91,11 @@ func TestOperate(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	for _, sc := range []scenario{
-		{name: "token without site", method: "POST", path: "/api/v1/tokens", body: `{"role":"replica"}`, status: 422, code: "required"},
-		{name: "token with unknown role", method: "POST", path: "/api/v1/tokens", body: `{"site":"Porto","role":"boss"}`, status: 400, code: "invalid"},
-		{name: "token TTL too long", method: "POST", path: "/api/v1/tokens",
-			body: `{"site":"Porto","role":"replica","ttl":"9999h"}`, status: 400, code: "invalid"},
-		{name: "token unknown member", method: "POST", path: "/api/v1/tokens", body: `{"sites":"Porto"}`, status: 400, code: "unknown_field"},
+		{name: "token without site", method: "POST", path: "/api/v1/nodes", body: `{"role":"replica"}`, status: 422, code: "required"},
+		{name: "token with unknown role", method: "POST", path: "/api/v1/nodes", body: `{"site":"porto","role":"boss"}`, status: 400, code: "invalid"},
+		{name: "token TTL too long", method: "POST", path: "/api/v1/nodes",
+			body: `{"site":"porto","role":"replica","ttl":"9999h"}`, status: 400, code: "invalid"},
+		{name: "token unknown member", method: "POST", path: "/api/v1/nodes", body: `{"sites":"Porto"}`, status: 400, code: "unknown_field"},
 		{name: "transfer of wrong type", method: "POST", path: "/api/v1/raft/peers/transfer", body: `{"to":7}`, status: 400, code: "invalid"},
 		{name: "thaw with invalid node", method: "POST", path: "/api/v1/nodes/lisbon/thaw", status: 400, code: "invalid"},
 		{name: "wan unknown action", method: "POST", path: "/api/v1/wan", body: `{"action":"burn"}`, status: 400, code: "invalid"},
@@ -108,13 +109,13 @@ func TestOperate(t *testing.T) {
 func TestOperate_PropagatesErrors(t *testing.T) {
 	t.Parallel()
 	s := newTestServer(t, func(c *httpapi.Config) {
-		c.CreateJoinToken = func(context.Context, string, string, time.Duration) (api.JoinToken, error) {
-			return api.JoinToken{}, &crm.Error{Code: crm.CodeNoLeader, Message: "no cluster leader"}
+		c.Fleet.NewJoinToken = func(auth.JoinGrant) (auth.JoinString, crm.Op, error) {
+			return auth.JoinString{}, crm.Op{}, &crm.Error{Code: crm.CodeNoLeader, Message: "no cluster leader"}
 		}
 		c.CheckIntegrity = func(context.Context) ([]api.Finding, error) { return nil, errUntyped }
 		c.Status = func(context.Context) (api.Status, error) { return api.Status{}, context.DeadlineExceeded }
 	})
-	_, err := s.client.JoinTokens().Create(t.Context(), "Porto", "replica", 0)
+	_, err := s.client.Nodes().Add(t.Context(), api.NewNode{Site: "hq"})
 	if crm.CodeOf(err) != crm.CodeNoLeader {
 		t.Errorf("CreateToken: got %v, want no_leader", err)
 	}

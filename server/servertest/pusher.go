@@ -5,9 +5,9 @@ import (
 	"crypto/tls"
 	"math"
 	"testing"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
@@ -31,9 +31,9 @@ type Pusher struct {
 func (n *Node) AddPusher(t testing.TB, site string) *Pusher {
 	t.Helper()
 	s := Settings(t)
-	token, err := n.Client.JoinTokens().Create(t.Context(), site, string(auth.RoleReplica), time.Hour)
+	token, err := n.Client.Nodes().Add(t.Context(), api.NewNode{Site: site})
 	Must(t, err)
-	id, err := server.Join(t.Context(), s, auth.RoleReplica, token.Token, n.Env)
+	id, err := server.Join(t.Context(), s, token.Token, n.Env)
 	Must(t, err)
 	ca, err := auth.LoadCACert(s.Dir)
 	Must(t, err)

@@ -113,9 +113,12 @@ func (n *Node) Join(t testing.TB, site string, role auth.Role, options ...Option
 	env := Env()
 	env.Now = n.Env.Now
 	s, env := configure(Settings(t), env, options)
-	token, err := n.Client.JoinTokens().Create(t.Context(), site, string(role), time.Hour)
+	if s.Relay {
+		role = auth.RoleRelay
+	}
+	token, err := n.Client.Nodes().Add(t.Context(), api.NewNode{Site: site, Role: string(role)})
 	Must(t, err)
-	_, err = server.Join(t.Context(), s, role, token.Token, env)
+	_, err = server.Join(t.Context(), s, token.Token, env)
 	Must(t, err)
 	return Start(t, s, WithEnv(env))
 }

@@ -8,9 +8,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
-	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
@@ -37,9 +36,9 @@ func NewTrio(t testing.TB) *Trio {
 	m.Settings[0] = first.Settings
 	m.Start(0)
 	for i := 1; i < len(m.Nodes); i++ {
-		token, err := m.Nodes[0].Client.JoinTokens().Create(t.Context(), "hq", "master", time.Hour)
+		token, err := m.Nodes[0].Client.Nodes().Add(t.Context(), api.NewNode{Site: "hq", Role: "master"})
 		Must(t, err)
-		_, err = server.Join(t.Context(), m.Settings[i], auth.RoleMaster, token.Token, Env())
+		_, err = server.Join(t.Context(), m.Settings[i], token.Token, Env())
 		Must(t, err)
 		m.Start(i)
 	}

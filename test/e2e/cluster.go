@@ -118,11 +118,8 @@ func adminArgs(p *Process, args ...string) []string {
 }
 
 func (c *Cluster) join(ctx context.Context, name, site, role string, list *[]*Process) error {
-	first, tokenRole := c.Masters[0], role
-	if role == "nonvoter" {
-		tokenRole = "master"
-	}
-	token, err := first.run(ctx, "token create", adminArgs(first, "--site", site, "--role", tokenRole)...)
+	first := c.Masters[0]
+	token, err := first.run(ctx, "node add", adminArgs(first, site, "--role", role)...)
 	if err != nil {
 		return err
 	}
@@ -134,7 +131,7 @@ func (c *Cluster) join(ctx context.Context, name, site, role string, list *[]*Pr
 	if err != nil {
 		return err
 	}
-	if _, err := p.run(ctx, "join", append([]string{"--role", role, "--file", file}, p.args...)...); err != nil {
+	if _, err := p.run(ctx, "join", append([]string{"--file", file}, p.args...)...); err != nil {
 		return err
 	}
 	return c.startProcess(ctx, p, list)

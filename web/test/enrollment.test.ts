@@ -28,7 +28,7 @@ test("head office approves a branch whose certificate has expired", async ({ bro
     await cluster.run("hq", "user", "add", `${role}@example.com`, "--name", role, "--site", site, "--role", role);
     await cluster.runWithInput("hq", password, "user", "password", `${role}@example.com`);
   }
-  const branch = await startBranch("lisbon", await cluster.run("hq", "token", "create", "--site", "lisbon"));
+  const branch = await startBranch("lisbon", await cluster.run("hq", "node", "add", "lisbon"));
   onTestFinished(branch.stop);
   cluster.nodes.push(branch.node);
   const awaitOutput = (pattern: RegExp, ...args: string[]) =>

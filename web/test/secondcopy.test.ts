@@ -18,7 +18,7 @@ test("staff see a missing second disk, and head office imports the copy of a rem
   const media = await mkdtemp(join(tmpdir(), "tradepost-web-"));
   onTestFinished(() => rm(media, { recursive: true }));
   const disk = join(media, "usb");
-  const token = await cluster.run("hq", "token", "create", "--site", "lisbon");
+  const token = await cluster.run("hq", "node", "add", "lisbon");
   const branch = await startBranch("lisbon", token, `backup: {target: "${disk}"}`);
   onTestFinished(branch.stop);
   cluster.nodes.push(branch.node);

@@ -12,7 +12,7 @@ test("after a power cut while offline, a manager or head office unlocks the bran
     await cluster.run("hq", "user", "add", `${role}@example.com`, "--name", role, "--site", site, "--role", role);
     await cluster.runWithInput("hq", password, "user", "password", `${role}@example.com`);
   }
-  const branch = await startBranch("lisbon", await cluster.run("hq", "token", "create", "--site", "lisbon"));
+  const branch = await startBranch("lisbon", await cluster.run("hq", "node", "add", "lisbon"));
   onTestFinished(branch.stop);
   cluster.nodes.push(branch.node);
   const awaitStatus = (pattern: RegExp) =>

@@ -76,7 +76,7 @@ echo "== three masters"
 helm install crm "$chart" --set image="$1"
 start_pod crm 0 10.9.0.10 init --site hq
 mkdir join
-for i in 1 2; do in_pod crm-0 token create --site hq --role master >join/crm-$i; done
+for i in 1 2; do in_pod crm-0 node add hq --role master >join/crm-$i; done
 kubectl create secret generic crm-join --from-file join
 for i in 1 2; do start_pod crm $i 10.9.0.1$i; done
 three_vote() { [ "$(in_pod crm-0 operator raft list-peers | grep -cw voter)" = 3 ]; }
@@ -85,7 +85,7 @@ await three_vote
 echo "== an edit on a replica reaches the masters"
 in_pod crm-0 territory add iberia --name Iberia
 in_pod crm-0 site add lisbon --territories iberia --default-territory iberia
-in_pod crm-0 token create --site lisbon | kubectl create secret generic lisbon-join --from-file lisbon-0=/dev/stdin
+in_pod crm-0 node add lisbon | kubectl create secret generic lisbon-join --from-file lisbon-0=/dev/stdin
 helm install lisbon "$chart" --set image="$1",role=replica
 start_pod lisbon 0 10.9.0.20
 in_pod lisbon-0 record create account name=Acme

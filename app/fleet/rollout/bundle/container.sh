@@ -9,5 +9,5 @@ chmod 0640 web.crt web.key
 {{end -}}
 chmod a+rX . tradepost.yaml # the container's user does not own these files
 run() { "${ENGINE:-docker}" run --network host -v tradepost:{{.Dir}} -v "$PWD":{{.Etc}}:ro "$@" --config {{.Config}}; }
-run --rm -i "$image" join - --role {{.Role}} <join.txt
+run --rm -i "$image" join - <join.txt
 run -d --name tradepost --restart unless-stopped "$image" serve

@@ -14,6 +14,6 @@ install -b -m 0640 -g {{.User}} web.crt web.key {{.Etc}}
 {{end -}}
 install -d -m 0700 -o {{.User}} -g {{.User}} {{.Dir}}
 systemctl list-unit-files tradepost.service | grep -q '^tradepost' || install -D -m 0644 tradepost.service /etc/systemd/system/tradepost.service
-runuser -u {{.User}} -- {{.Program}} join - --role {{.Role}} --config {{.Config}} <join.txt
+runuser -u {{.User}} -- {{.Program}} join - --config {{.Config}} <join.txt
 systemctl daemon-reload
 systemctl enable --now tradepost

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -16,16 +15,14 @@ import (
 // firstStartFlags let "tradepost serve" start without a node, because a container runs a single command. None creates
 // a cluster: a container that lost its volume would then start a second one.
 type firstStartFlags struct {
-	joinFile, role string
-	await          bool
+	joinFile string
+	await    bool
 }
 
 func (ff *firstStartFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&ff.await, "await-node", false, "if --dir has no node, wait until init creates one or --join-file exists")
 	f.StringVar(&ff.joinFile, "join-file", "", "if --dir has no node, first join with the join token in this file, like join --file")
-	f.StringVar(&ff.role, "role", string(auth.RoleReplica), "node role for --join-file: replica, master, or nonvoter for a non-voting master")
-	cli.CompleteFlagChoices(cmd, "role", string(auth.RoleReplica), string(auth.RoleMaster), string(auth.RoleNonvoter))
 }
 
 // awaitNode waits until there is a node or a join token. It returns false if ctx ends first.
@@ -45,13 +42,13 @@ func awaitNode(ctx context.Context, c *cli.Env, ff firstStartFlags, s config.Set
 
 // joinIfMissing joins a cluster if the data directory has no node and --join-file is set.
 func joinIfMissing(ctx context.Context, c *cli.Env, ff firstStartFlags, s config.Settings, env config.Env) error {
-	if err := validateJoinRole(ff.role); err != nil || datadir.HasNode(s.Dir) || ff.joinFile == "" {
-		return err
+	if datadir.HasNode(s.Dir) || ff.joinFile == "" {
+		return nil
 	}
 	joinToken, err := readJoinToken(c, nil, ff.joinFile)
 	if err != nil {
 		return err
 	}
-	_, err = server.Join(ctx, s, auth.Role(ff.role), joinToken, env)
+	_, err = server.Join(ctx, s, joinToken, env)
 	return err
 }

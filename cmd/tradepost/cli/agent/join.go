@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,28 +17,23 @@ const maxJoinFileBytes = 64 << 10
 
 func joinCommand(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
-	var file, role string
+	var file string
 	cmd := &cobra.Command{
 		Use:   "join [TOKEN | -]",
 		Short: "Join a new node to an existing cluster",
-		Long: `Initialize the data directory of a new node in an existing cluster. Get a join token by
-running "tradepost token create" against a master. It works once and must be kept secret
-until then. Other users of this machine can see command arguments, so prefer - (standard
-input) or --file.
+		Long: `Initialize the data directory of a new node in an existing cluster. "tradepost node add"
+prints this command with its join token, which sets the node's site, role and URL. The
+token works once and must be kept secret until then. Other users of this machine can see
+command arguments; on a shared machine, use - (standard input) or --file.
 
-A master token also permits --role nonvoter, which creates a non-voting master. It serves
-nearby replicas and does not vote until you run "tradepost node promote".`,
-		Example: `  tradepost token create --site lisbon | ssh lisbon tradepost join - --dir /var/lib/tradepost`,
+The command first checks that the node's ports are free. A master also checks that it and
+the other masters can reach each other. If anything fails, fix it and repeat the command.`,
+		Example: `  tradepost node add lisbon --city Lisbon | ssh lisbon tradepost join - --dir /var/lib/tradepost`,
 		Args:    cli.WantArgs("[TOKEN]"),
 	}
 	sf.register(cmd)
-	cmd.Flags().StringVar(&file, "file", "", "file that contains the join token, or - for standard input")
-	cmd.Flags().StringVar(&role, "role", string(auth.RoleReplica), "node role: replica or master (must match the token), or nonvoter for a non-voting master")
-	cli.CompleteFlagChoices(cmd, "role", string(auth.RoleReplica), string(auth.RoleMaster), string(auth.RoleNonvoter))
+	cmd.Flags().StringVar(&file, "file", "", "file that contains the join token or command, or - for standard input")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := validateJoinRole(role); err != nil {
-			return err
-		}
 		joinToken, err := readJoinToken(c, args, file)
 		if err != nil {
 			return err
@@ -54,7 +48,7 @@ nearby replicas and does not vote until you run "tradepost node promote".`,
 			ctx, cancel = cli.WithTimeout(ctx, c)
 			defer cancel()
 		}
-		id, err := server.Join(ctx, s, auth.Role(role), joinToken, config.Env{Now: c.Now, Logger: newLogger(c, s)})
+		id, err := server.Join(ctx, s, joinToken, config.Env{Now: c.Now, Logger: newLogger(c, s)})
 		if err != nil {
 			return err
 		}
@@ -64,20 +58,12 @@ nearby replicas and does not vote until you run "tradepost node promote".`,
 	return cmd
 }
 
-// validateJoinRole validates the value of --role.
-func validateJoinRole(role string) error {
-	if !slices.Contains([]auth.Role{auth.RoleReplica, auth.RoleMaster, auth.RoleNonvoter}, auth.Role(role)) {
-		return cli.UsageError("--role", "invalid role %q: must be replica, master or nonvoter", role)
-	}
-	return nil
-}
-
 func readJoinToken(c *cli.Env, args []string, file string) (string, error) {
 	switch {
 	case len(args) == 1 && file != "":
 		return "", cli.UsageError("--file", "the join token was given twice; pass either an argument or --file")
 	case len(args) == 1 && args[0] != "-":
-		return args[0], nil
+		return auth.TrimJoinCommand(args[0]), nil
 	case len(args) == 0 && file == "":
 		return "", cli.UsageError("TOKEN", "missing join token; pass it as an argument, pass - to read standard input, or use --file")
 	}
@@ -85,5 +71,8 @@ func readJoinToken(c *cli.Env, args []string, file string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return strings.TrimSpace(string(b)), nil
+	if strings.Count(string(b), "tradepost join") > 1 {
+		return "", cli.UsageError("TOKEN", "the input has the commands of several nodes; pass only the line for this one")
+	}
+	return auth.TrimJoinCommand(string(b)), nil
 }

@@ -14,7 +14,7 @@ func Commands(c *cli.Env, raftRecover *cobra.Command) []*cobra.Command {
 	operator := operatorCommand(c, raftRecover)
 	operator.AddCommand(topCommand(c), certCommand(c), upgradeCommand(c), recoveryCommand(c), metricsCommand(c))
 	return []*cobra.Command{
-		statusCommand(c), nodeCommand(c), siteCommand(c), territoryCommand(c), tokenCommand(c),
+		statusCommand(c), nodeCommand(c), siteCommand(c), territoryCommand(c),
 		placementCommand(c), applyCommand(c), wanCommand(c), operator,
 	}
 }

@@ -46,7 +46,7 @@ master for this. If it gets no answer, the status of the other nodes is unknown.
 	}
 	return cli.CommandGroup(&cobra.Command{Use: "node", Short: "Manage nodes"},
 		listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
-		nodeRemove(c), nodePromote(c), nodeDemote(c), nodeThaw(c), nodeLease(c), nodeDecommission(c))
+		nodeAdd(c), nodeRemove(c), nodePromote(c), nodeDemote(c), nodeThaw(c), nodeLease(c), nodeDecommission(c))
 }
 
 // nodeNotes returns advice on the nodes that need attention.

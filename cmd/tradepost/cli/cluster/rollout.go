@@ -111,7 +111,7 @@ func writeSiteBundle(ctx context.Context, c *cli.Env, cl *client.Client, node ap
 	if err != nil {
 		return cli.LocalError("write", name, err)
 	}
-	token, err := cl.JoinTokens().Create(ctx, node.Site, string(rollout.JoinRole(node).AssignedRole()), bundleTTL)
+	token, err := cl.Nodes().Add(ctx, api.NewNode{Site: node.Site, Role: string(rollout.JoinRole(node)), TTL: new(api.Duration(bundleTTL))})
 	if err == nil {
 		err = rollout.Bundle{PendingNode: node, JoinString: token.Token, CreatedAt: c.Now()}.Write(f)
 	}

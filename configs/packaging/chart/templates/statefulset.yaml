@@ -44,7 +44,6 @@ spec:
             - serve
             - --await-node
             - --join-file=/etc/tradepost-join/$(POD)
-            - --role={{ .Values.role }}
             - --advertise-sync=$(POD).{{ .Values.external.domain | default $inside }}:7400
             - --advertise-raft=$(POD).{{ $inside }}:7401
           env:

@@ -1,0 +1,238 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/language"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+)
+
+const maxJoinTokenTTL = 30 * 24 * time.Hour
+
+// AddNode creates the join token of a new node. The same edit creates the site and its territory if they are new,
+// and revokes the unused tokens of the same node, so the request can be repeated. It never changes an existing site.
+func (s Service) AddNode(ctx context.Context, c *app.Call, in api.NewNode) (out api.JoinToken, err error) {
+	if s.NewJoinToken == nil {
+		return out, joinTokensNeedMaster("add node")
+	}
+	grant, err := joinGrant(in)
+	if err != nil {
+		return out, err
+	}
+	plan := nodePlan{in: in, grant: grant, request: crm.Request{Intent: "node.add"}}
+	if err := c.ReadAt(ctx, crm.Consistency{Level: crm.Leader}, plan.build); err != nil {
+		return out, err
+	}
+	joinString, op, err := s.NewJoinToken(grant)
+	if err != nil {
+		return out, err
+	}
+	token, err := joinString.Encode()
+	if err != nil {
+		return out, err
+	}
+	c.MembershipOperation, plan.request.Ops = true, append(plan.request.Ops, op)
+	if _, err := c.Commit(ctx, plan.request); err != nil {
+		return out, err
+	}
+	out = api.JoinToken{
+		JoinTokenInfo: joinTokenInfo(op.Draft(), c.App.Now()),
+		Token:         token,
+		Command:       auth.JoinCommand(token),
+		SiteCreated:   plan.createsSite,
+		City:          plan.site.Value(crm.SiteCity).Str(),
+		Country:       plan.site.Value(crm.SiteCountry).Str(),
+		TimeZone:      plan.site.Value(crm.SiteTimeZone).Str(),
+		Territories:   plan.site.Value(crm.SiteTerritories).Set(),
+		Replaced:      len(plan.request.Guards) > 0,
+		LocalOnly:     isLocalOnly(joinString),
+	}
+	return out, nil
+}
+
+// joinGrant validates the parts of a request that need no data.
+func joinGrant(in api.NewNode) (g auth.JoinGrant, err error) {
+	ttl := *cmp.Or(in.TTL, new(api.Duration(api.DefaultJoinTokenTTL)))
+	g = auth.JoinGrant{Site: in.Site, Role: cmp.Or(auth.Role(in.Role), auth.RoleReplica), TTL: time.Duration(ttl)}
+	switch siteErr := auth.ValidateSite(in.Site); {
+	case in.Site == "":
+		return g, &crm.Error{Code: crm.CodeRequired, Item: "site", Message: "a node requires a site"}
+	case siteErr != nil:
+		return g, app.Invalid("site", "%v", siteErr)
+	case g.TTL <= 0 || g.TTL > maxJoinTokenTTL:
+		return g, app.Invalid("ttl", "%q is not valid; use a duration such as 24h, up to %s", g.TTL, maxJoinTokenTTL)
+	case !slices.Contains(crm.JoinRoles, string(g.Role)):
+		return g, app.Invalid("role", "%q is not a role; use one of %s", app.Truncate(in.Role), strings.Join(crm.JoinRoles, ", "))
+	case in.AllTerritories && len(in.Territories) > 0:
+		return g, app.Invalid("territories", "choose either some territories or all of them")
+	case g.Role.AssignedRole() == auth.RoleMaster && (in.AllTerritories || len(in.Territories) > 0):
+		return g, app.Invalid("territories", "a master always holds all customers; leave out the territories, or add a replica")
+	case in.URL != "":
+		g.URL, err = nodeurl.Parse(in.URL)
+	}
+	return g, err
+}
+
+// isLocalOnly reports whether the token works only on a master's own machine.
+func isLocalOnly(j auth.JoinString) bool {
+	return !slices.ContainsFunc(j.Endpoints, func(addr string) bool {
+		host, _, _ := net.SplitHostPort(addr)
+		return !nodeurl.IsLoopbackHost(host)
+	})
+}
+
+// A nodePlan builds the edit of AddNode, except for the new token.
+type nodePlan struct {
+	in    api.NewNode
+	grant auth.JoinGrant
+
+	request     crm.Request // has one guard for each token that it revokes
+	site        *crm.Record
+	createsSite bool
+}
+
+func (p *nodePlan) build(rd *app.Reader) (err error) {
+	if p.in.AllTerritories {
+		if p.in.Territories, err = territoryCodes(rd); err != nil {
+			return err
+		}
+	}
+	switch p.site, err = findSite(rd, p.in.Site); {
+	case crm.CodeOf(err) == crm.CodeNotFound:
+		err = p.createSite(rd)
+	case err == nil:
+		err = p.checkSiteMatches()
+	}
+	return cmp.Or(err, p.checkURLIsFree(rd), p.revokeEarlierTokens(rd))
+}
+
+func territoryCodes(rd *app.Reader) (codes []string, err error) {
+	for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityTerritory)) {
+		if err != nil {
+			return nil, err
+		}
+		if code := rec.Value(crm.TerritoryCode).Str(); !isReservedTerritory(code) {
+			codes = append(codes, code)
+		}
+	}
+	return codes, nil
+}
+
+// createSite requires a city, so that a mistyped name does not create a site.
+func (p *nodePlan) createSite(rd *app.Reader) error {
+	if p.in.City == "" {
+		const message = "no such site; check the name with `tradepost site list`, or pass --city to create the site"
+		return &crm.Error{Code: crm.CodeNotFound, Item: p.in.Site, Message: message}
+	}
+	city, _, err := atlas.Find(app.Truncate(p.in.City), "")
+	if err != nil {
+		return app.Invalid("city", "%v", err)
+	}
+	settings := api.SiteSettings{City: new(city.Label()), Country: &city.Country}
+	territories := p.in.Territories
+	cells, err := siteCells(rd, settings, territories)
+	if err != nil {
+		return err
+	}
+	if len(territories) == 0 && p.grant.Role.AssignedRole() == auth.RoleReplica {
+		if err := p.createTerritory(rd); err != nil {
+			return err
+		}
+		territories = []string{p.in.Site}
+	}
+	ops := createOps(rd, crm.EntitySite, append(cells,
+		crm.Input{Field: crm.SiteName, Value: crm.TextValue(p.in.Site)},
+		crm.Input{Field: crm.SiteTerritories, Value: crm.ChoicesValue(territories...)},
+		crm.Input{Field: crm.SiteHome, Value: crm.TextValue(cmp.Or(territories...))})...)
+	p.request.Ops, p.site, p.createsSite = append(p.request.Ops, ops...), ops[0].Draft(), true
+	return nil
+}
+
+// createTerritory creates the territory of a new branch. It does not reuse one, which may have customers.
+func (p *nodePlan) createTerritory(rd *app.Reader) error {
+	code := p.in.Site
+	if _, err := findTerritory(rd, code); crm.CodeOf(err) != crm.CodeNotFound {
+		const exists = "a territory named %s already exists; to give the branch its customers, choose it (--territories %[1]s)"
+		return cmp.Or[error](err, app.Invalid("territories", exists, code))
+	}
+	name := cases.Title(language.Und).String(strings.ReplaceAll(code, "-", " "))
+	ops, err := territoryOps(rd, api.NewTerritory{Code: code, Name: name})
+	p.request.Ops = append(p.request.Ops, ops...)
+	return err
+}
+
+// checkSiteMatches refuses a city or territories that the existing site does not have.
+func (p *nodePlan) checkSiteMatches() error {
+	city, held := p.site.Value(crm.SiteCity).Str(), p.site.Value(crm.SiteTerritories)
+	if p.in.City != "" && !isSameCity(app.Truncate(p.in.City), city) {
+		return app.Invalid("city", "site %s already exists with the city %q; "+
+			"choose another name, or change the city with `tradepost site update`", p.in.Site, city)
+	}
+	if len(p.in.Territories) > 0 && !held.Equal(crm.ChoicesValue(p.in.Territories...)) {
+		return app.Invalid("territories", "site %s already exists with the territories %q; "+
+			"choose another name, or change them with `tradepost territory grant` and `tradepost territory revoke`", p.in.Site, held.Set())
+	}
+	return nil
+}
+
+func isSameCity(a, b string) bool {
+	cityA, _, errA := atlas.Find(a, "")
+	cityB, _, errB := atlas.Find(b, "")
+	return strings.EqualFold(a, b) || errA == nil && errB == nil && cityA == cityB
+}
+
+// checkURLIsFree refuses the URL of another node. A second replica of a site gets a better error later.
+func (p *nodePlan) checkURLIsFree(rd *app.Reader) error {
+	for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
+		if err != nil || p.grant.URL == "" {
+			return err
+		}
+		site, role := rec.Value(crm.NodeSite).Str(), rec.Value(crm.NodeRole).Str()
+		if rec.Value(crm.NodeStatus).Str() == "active" && rec.Value(crm.NodeURL).Str() == p.grant.URL && !p.isSameBranch(site, role) {
+			return p.urlTakenError(fmt.Sprintf("node %d at %s", rec.Value(crm.NodeNumber).Int(), site))
+		}
+	}
+	return nil
+}
+
+func (p *nodePlan) urlTakenError(node string) error {
+	return app.Invalid("url", "%s already has the URL %s; give each node its own URL, or remove that node first", node, p.grant.URL)
+}
+
+// isSameBranch reports whether the new node and one with the given site and role would be replicas of one site.
+func (p *nodePlan) isSameBranch(site, role string) bool {
+	isReplica := func(r auth.Role) bool { return r.AssignedRole() == auth.RoleReplica }
+	return site == p.grant.Site && isReplica(auth.Role(role)) && isReplica(p.grant.Role)
+}
+
+// revokeEarlierTokens revokes the unused tokens of the same node. A site can have several masters, so only its URL
+// identifies a master.
+func (p *nodePlan) revokeEarlierTokens(rd *app.Reader) error {
+	for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityJoinToken)) {
+		if err != nil {
+			return err
+		}
+		t := joinTokenInfo(rec, rd.App.Now())
+		switch sameURL := t.URL != "" && t.URL == p.grant.URL; {
+		case t.Status != "open" && t.Status != "expired":
+		case p.isSameBranch(t.Site, t.Role), sameURL && t.Site == p.grant.Site:
+			addRevocation(rd, &p.request, rec)
+		case sameURL && t.Status == "open":
+			return p.urlTakenError("the waiting node at " + t.Site)
+		}
+	}
+	return nil
+}
