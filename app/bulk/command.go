@@ -129,7 +129,7 @@ func (cmd command) apply(entry *jobEntry) error {
 		}
 	case verbUndo:
 		if entry.Mass != nil {
-			return stateError(entry, "this job is not an import; undo a mass update with `tradepost record mass undo %s`", cmp.Or(entry.Mass.MassUpdate, "ID"))
+			return stateError(entry, "this job is not an import; undo a mass update with `tradepost undo %s`", cmp.Or(entry.Mass.MassUpdate, "ID"))
 		}
 		if entry.State.Active() || entry.State == api.JobUploaded || entry.DryRun {
 			return stateError(entry, "only a finished or stopped import that was not a dry run can be undone; this job is %s", entry.State)

@@ -64,7 +64,7 @@ func rejectMassUpdate(rd *app.Reader, records []*crm.Record) error {
 		if err != nil {
 			return err
 		}
-		msg := "your last edit was part of this mass update; run `tradepost record mass undo " + id.String() + "` to undo it"
+		msg := "your last edit was part of this mass update; run `tradepost undo " + id.String() + "` to undo it"
 		if e.Row(massUpdate).Text(field.Status) == "undone" {
 			msg = "your last edit undid this mass update; run the update again to reapply it"
 		}

@@ -110,8 +110,8 @@ func TestConflicts(t *testing.T) {
 	bulk := []string{"review", "resolve", "--use", "headoffice", "--field", "phone"}
 	wantContains(t, mustRun(t, d, append(bulk, "--dry-run")...), "changed: 1", "+351 21 111 1111", "1 review item would be closed")
 	decided := tradepost(t, d, "", append(bulk, "--yes")...)
-	_, decision, _ := strings.Cut(decided.stderr, "--undo ")
-	wantContains(t, mustRun(t, d, "review", "resolve", "--undo", strings.TrimSpace(decision)), "1 review item reopened")
+	_, decision, _ := strings.Cut(decided.stderr, "tradepost undo ")
+	wantContains(t, mustRun(t, d, "undo", strings.TrimSpace(decision)), "1 review item reopened")
 	mustRun(t, d, "review", "resolve", conflict, "--action", "use_other")
 	wantContains(t, mustRun(t, d, "record", "get", "account", account), "+351 21 111 1111")
 	mustRun(t, d, "review", "list", "--detailed-exitcode")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -33,12 +34,14 @@ func TestDuplicate(t *testing.T) {
 	if r := tradepost(t, d, "", "duplicate", "list", "account", "--detailed-exitcode"); r.code != cli.ExitNeedsReview {
 		t.Errorf("--detailed-exitcode with duplicates: got exit %d, want 2", r.code)
 	}
-	mustRun(t, d, "duplicate", "merge", "account", duplicate, original, "--take", "name")
+	var merge cli.EditOutput
+	merged := mustRun(t, d, "duplicate", "merge", "account", duplicate, original, "--take", "name", "-o", "json")
+	must(t, json.Unmarshal([]byte(merged), &merge))
 	got := mustRun(t, d, "record", "get", "account", duplicate)
 	if !strings.Contains(got, original) || !strings.Contains(got, "a@acme.example") || !strings.Contains(got, "ACME") {
 		t.Errorf("lookup by the merged ID:\n%s", got)
 	}
-	mustRun(t, d, "duplicate", "undo", "account", duplicate)
+	mustRun(t, d, "undo", fmt.Sprint(merge.Node), fmt.Sprint(merge.Seq))
 	if got := mustRun(t, d, "record", "get", "account", original); !strings.Contains(got, "Acme Lda") || strings.Contains(got, "a@acme.example") {
 		t.Errorf("after unmerge:\n%s", got)
 	}

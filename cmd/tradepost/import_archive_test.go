@@ -89,7 +89,7 @@ func TestImportArchive_UndoKeepsWhatALaterEditNeeds(t *testing.T) {
 	wantValues("account", "name", "costa dias")
 	wantValues("suppression", "email", "costa@example.com dias@example.com")
 	mustRun(t, d, "record", "update", "contact", costa, "last_name=Sousa")
-	mustRun(t, d, "job", "undo", "1", "--yes")
+	mustRun(t, d, "undo", "1", "--yes")
 	wantValues("account", "name", "costa")
 	wantValues("contact", "last_name", "Sousa")
 }

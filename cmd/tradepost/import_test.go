@@ -131,8 +131,8 @@ func TestImportOffline(t *testing.T) {
 	if out := mustRun(t, d, "job", "failed", "2"); !strings.Contains(out, "D,Dock,many,3,") {
 		t.Errorf("job failed: want row D, got\n%s", out)
 	}
-	if out := mustRun(t, d, "job", "undo", "1", "--yes"); !strings.Contains(out, "2 deleted") || strings.Contains(out, "pending") {
-		t.Errorf("job undo: want 2 deleted and none pending, got\n%s", out)
+	if out := mustRun(t, d, "undo", "1", "--yes"); !strings.Contains(out, "2 deleted") || strings.Contains(out, "pending") {
+		t.Errorf("undo: want 2 deleted and none pending, got\n%s", out)
 	}
 	if out := mustRun(t, d, "job", "cancel", "2"); !strings.Contains(out, "canceled") {
 		t.Errorf("job cancel: want a canceled job, got\n%s", out)
@@ -397,11 +397,11 @@ func TestJobCommands(t *testing.T) {
 	if out := mustRun(t, d, "job", "list"); !strings.Contains(out, "done") || !strings.Contains(out, "file.csv") {
 		t.Errorf("job list: want a finished import of file.csv, got\n%s", out)
 	}
-	if r := tradepost(t, d, "", "job", "undo", "1", "--no-input"); r.code != cli.ExitUsage {
+	if r := tradepost(t, d, "", "undo", "1", "--no-input"); r.code != cli.ExitUsage {
 		t.Errorf("undo without confirmation: exit %d", r.code)
 	}
-	if out := mustRun(t, d, "job", "undo", fmt.Sprint(got.Job), "--yes"); !strings.Contains(out, "2 deleted") {
-		t.Errorf("job undo: want 2 deleted, got\n%s", out)
+	if out := mustRun(t, d, "undo", fmt.Sprint(got.Job), "--yes"); !strings.Contains(out, "2 deleted") {
+		t.Errorf("undo: want 2 deleted, got\n%s", out)
 	}
 	if n := reportRow(t, d, "report", "account", "--measure", "count"); n != "0" {
 		t.Errorf("got %s accounts after undo, want 0", n)
@@ -507,7 +507,7 @@ func TestJobCommands_OtherKinds(t *testing.T) {
 	const id = "01900000-0000-7000-8000-000000000001"
 	d := newTestNode(t)
 	wantContains(t, tradepost(t, d, "", "job", "show", id).stderr, "no such job")
-	for _, verb := range []string{"undo", "failed", "remove"} {
+	for _, verb := range []string{"failed", "remove"} {
 		wantContains(t, tradepost(t, d, "", "job", verb, id).stderr, "only to an import or mass update")
 	}
 }

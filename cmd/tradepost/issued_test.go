@@ -32,8 +32,8 @@ func TestImportIssuedInvoices(t *testing.T) {
 			t.Errorf("%s was imported", row)
 		}
 	}
-	wantContains(t, mustRun(t, d, "job", "undo", fmt.Sprint(second.Job), "--yes"), "3 deleted")
-	wantContains(t, mustRun(t, d, "job", "undo", fmt.Sprint(first.Job), "--yes"), "2 deleted")
+	wantContains(t, mustRun(t, d, "undo", fmt.Sprint(second.Job), "--yes"), "3 deleted")
+	wantContains(t, mustRun(t, d, "undo", fmt.Sprint(first.Job), "--yes"), "2 deleted")
 }
 
 // No retention rule holds the invoice, so the erasure removes the person from it although it is issued.
@@ -58,8 +58,8 @@ func TestImportedLineKeepsItsProductName(t *testing.T) {
 	second := runImport(t, d, cli.ExitOK, "invoice_line", tempCSV(t, "invoice.external_id,product,quantity,unit_price\nI1,"+product+",1,30 EUR\n"))
 	mustRun(t, d, "record", "update", "product", product, "name=Cooler")
 	wantContains(t, mustRun(t, d, "record", "list", "invoice", "--fields", "snapshot", "-o", "json"), "Heater")
-	wantContains(t, mustRun(t, d, "job", "undo", fmt.Sprint(second.Job), "--yes"), "1 deleted")
-	wantContains(t, mustRun(t, d, "job", "undo", fmt.Sprint(first.Job), "--yes"), "1 deleted")
+	wantContains(t, mustRun(t, d, "undo", fmt.Sprint(second.Job), "--yes"), "1 deleted")
+	wantContains(t, mustRun(t, d, "undo", fmt.Sprint(first.Job), "--yes"), "1 deleted")
 }
 
 func TestIssuingPrintsWarnings(t *testing.T) {

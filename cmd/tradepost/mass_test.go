@@ -46,8 +46,8 @@ func TestMassUpdate_ViewUpdateAndUndo(t *testing.T) {
 	wantSubstrings(t, mustRun(t, d, "record", "tag", "list", "account"), "deep        3", "dug         3")
 	wantSubstrings(t, mustRun(t, d, "job", "show", "1"), "(mass patch)", "3 changed, 0 failed")
 	wantSubstrings(t, mustRun(t, d, "record", "mass", "list"), "tags+=dug,deep tags-=old description=hole", "done")
-	wantSubstrings(t, mustRun(t, d, "record", "mass", "undo", job.Mass.MassUpdate, "--dry-run"), "3 records would be reverted")
-	wantSubstrings(t, mustRun(t, d, "record", "mass", "undo", job.Mass.MassUpdate), "3 records reverted, 0 values skipped")
+	wantSubstrings(t, mustRun(t, d, "undo", job.Mass.MassUpdate, "--dry-run"), "3 records would be reverted")
+	wantSubstrings(t, mustRun(t, d, "undo", job.Mass.MassUpdate), "3 records reverted, 0 values skipped")
 	wantSubstrings(t, mustRun(t, d, "record", "tag", "list", "account"), "old        3")
 	for _, arg := range []string{"name+=x", "tags+=", "tags-= ,"} {
 		if r := tradepost(t, d, "", "record", "mass", "update", "account", arg, "--yes"); r.code != cli.ExitUsage {
@@ -55,7 +55,7 @@ func TestMassUpdate_ViewUpdateAndUndo(t *testing.T) {
 		}
 	}
 	r := tradepost(t, d, "", "record", "mass", "update", "account", "name=", "--yes")
-	if r.code != 1 || strings.Contains(r.stdout, "to revert") || !strings.Contains(r.stdout, "0 changed, 3 failed") {
+	if r.code != 1 || strings.Contains(r.stdout, "to undo") || !strings.Contains(r.stdout, "0 changed, 3 failed") {
 		t.Errorf("when every record fails: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
 	if failed := mustRun(t, d, "job", "failed", "3"); strings.Count(failed, ",required,") != 3 {

@@ -153,7 +153,7 @@ func TestMigration_EachVendor(t *testing.T) {
 			n.checkChangesNothing(older)
 
 			t.Log("after an undo")
-			n.cli("job", "undo", strconv.Itoa(first.ID), "--yes")
+			n.cli("undo", strconv.Itoa(first.ID), "--yes")
 			n.checkEmpty(migratedEntities...)
 			n.checkImport(older, n.importExport(older))
 

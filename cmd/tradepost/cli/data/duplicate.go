@@ -17,7 +17,7 @@ import (
 
 func duplicateCommand(c *cli.Env) *cobra.Command {
 	group := &cobra.Command{Use: "duplicate", Short: "Manage duplicate accounts, contacts and leads"}
-	return cli.CommandGroup(group, duplicateList(c), duplicateMerge(c), duplicateDismiss(c), duplicateUndo(c))
+	return cli.CommandGroup(group, duplicateList(c), duplicateMerge(c), duplicateDismiss(c))
 }
 
 func duplicateList(c *cli.Env) *cobra.Command {
@@ -70,7 +70,8 @@ func duplicateMerge(c *cli.Env) *cobra.Command {
 from SOURCE. Where both have a value, TARGET wins, except for the fields in --take. All
 links to SOURCE then point to TARGET, including links that other users create later.
 
-Use "tradepost duplicate undo" to reverse a merge.`,
+To reverse a merge, pass the node and seq that it prints to "tradepost undo", or restore
+SOURCE with "tradepost record restore".`,
 		Example: `  tradepost duplicate merge account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab --take phone,email`,
 	}
 	cmd.Flags().StringSliceVar(&take, "take", nil, "fields to take from SOURCE instead of TARGET")
@@ -97,23 +98,6 @@ the dismissal record that this command creates.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 				return api.Duplicates().Dismiss(ctx, args[0], args[1], args[2], w)
-			})
-		},
-	}
-	wait.Register(cmd)
-	return cmd
-}
-
-func duplicateUndo(c *cli.Env) *cobra.Command {
-	var wait cli.WaitFlag
-	cmd := &cobra.Command{
-		Use: "undo ENTITY ID", Short: "Undo a merge", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example: `  tradepost duplicate undo account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
-		Long: `Undo a merge. The merged record is restored with its original values and related records.
-Changes made since the merge are kept. If the surviving record is deleted, restore it first.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-				return api.Records().Restore(ctx, args[0], args[1], w)
 			})
 		},
 	}

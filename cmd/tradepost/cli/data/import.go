@@ -89,7 +89,7 @@ offline branch, it reports the number of pending rows. Run "tradepost job show" 
 their outcome when the branch is back online.
 
 The file is uploaded to the node and imported as a job. Press Ctrl-C to stop the job, and
-pass --resume to continue it. Pass --detach to run it in the background. "tradepost job
+pass --resume to continue it. Pass --detach to run it in the background. "tradepost
 undo" reverts an import, including its updates.
 
 A vCard file contains contacts and accounts, and an iCalendar file contains activities.

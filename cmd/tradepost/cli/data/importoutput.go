@@ -36,10 +36,9 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 	counts := job.Counts
 	if job.State == api.JobStopped {
 		if !job.DryRun {
-			c.Note("processed %d of %d rows; repeat the command with --resume to continue, "+
-				"or run `tradepost job undo %d` to revert",
-				counts.Rows(), totalRows(job), job.ID)
+			c.Note("processed %d of %d rows; repeat the command with --resume to continue", counts.Rows(), totalRows(job))
 		}
+		noteImportUndo(c, job)
 		if err := job.Error.Err(); err != nil {
 			return err
 		}
@@ -80,6 +79,7 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 	if err := c.Print(data, output.write); err != nil {
 		return err
 	}
+	noteImportUndo(c, job)
 	var problems []string
 	if counts.Failed > 0 {
 		problems = append(problems, fmt.Sprintf("%d of %d rows failed", counts.Failed, counts.Rows()))
@@ -98,6 +98,13 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 		problems = append(problems, "see "+output.FailedFile)
 	}
 	return &crm.Error{Code: cli.CodeRows, Op: "import", Message: strings.Join(problems, "; ")}
+}
+
+// noteImportUndo prints the command that undoes an import, if it has changed anything.
+func noteImportUndo(c *cli.Env, job api.Job) {
+	if !job.DryRun && job.Counts.Created+job.Counts.Updated > 0 {
+		c.Note("to undo this, run: tradepost undo %d", job.ID)
+	}
 }
 
 func downloadFailedRows(ctx context.Context, c *cli.Env, api *client.Client, id int, name string) error {

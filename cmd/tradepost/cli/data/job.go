@@ -18,7 +18,7 @@ import (
 func jobCommand(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "job", Short: "Manage imports, mass updates and other background jobs",
-		Long: `List, cancel and retry background jobs, and undo imports.
+		Long: `List, cancel and retry background jobs. To revert one, run "tradepost undo JOB".
 
 Users see their own imports and mass updates. Administrators see all jobs of the masters at
 a master, and a branch's jobs at that branch. A job is kept for 14 days after it ends.`,
@@ -50,7 +50,7 @@ a master, and a branch's jobs at that branch. A job is kept for 14 days after it
 		return cl.Jobs().FailedRows(cmd.Context(), id, c.Stdout)
 	}
 	return cli.CommandGroup(cmd, jobListCommand(c), jobShowCommand(c), jobCancelCommand(c), jobRetryCommand(c),
-		jobUndoCommand(c), remove, failedRows, jobQueueCommand(c))
+		remove, failedRows, jobQueueCommand(c))
 }
 
 // jobVerb returns a command that acts on one job.
@@ -135,28 +135,6 @@ func jobRetryCommand(c *cli.Env) *cobra.Command {
 		return printWhenEnded(ctx, c, cl, *job)
 	})
 	cmd.Flags().BoolVar(&takeOver, "take-over", false, "continue another user's import or mass update with your permissions")
-	return cmd
-}
-
-func jobUndoCommand(c *cli.Env) *cobra.Command {
-	cmd := jobVerb(c, "undo", "Revert an import", func(ctx context.Context, cl *client.Client, id string) error {
-		number, err := parseJobNumber(id)
-		if err != nil {
-			return err
-		}
-		if err := c.Confirm("revert all changes made by job " + id); err != nil {
-			return err
-		}
-		job, err := cl.Jobs().Undo(ctx, number)
-		if err != nil {
-			return err
-		}
-		return printWhenEnded(ctx, c, cl, job)
-	})
-	cmd.Long = `Revert an import. Records that it created are deleted, and records that it updated get
-their previous values. Records that were changed since, or that newer records link to, are
-skipped and listed. The users, pipelines, stages, options and fields that the import of
-another CRM's export created are kept.`
 	return cmd
 }
 
@@ -267,7 +245,7 @@ func (output jobOutput) writeMassUpdate(w io.Writer) {
 		fmt.Fprintf(w, "the change of %s cannot be undone\n", cli.FormatCount(n, "record"))
 	}
 	if !undo && counts.Updated > output.Mass.Irreversible {
-		fmt.Fprintf(w, "to revert, run: tradepost record mass undo %s\n", output.Mass.MassUpdate)
+		fmt.Fprintf(w, "to undo this, run: tradepost undo %s\n", output.Mass.MassUpdate)
 	}
 	writePending(w, output.ID, counts.Pending)
 	writeSkipped(w, output.Skipped)

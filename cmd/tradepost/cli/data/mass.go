@@ -27,7 +27,7 @@ the cancellation of orders, the command says so before it asks for confirmation.
 
 The node runs the change as a job. Press Ctrl-C to stop it, and run "tradepost job retry"
 to continue. The exit code is 1 if any record fails.`,
-	}, massVerbCommand(c, "patch"), massVerbCommand(c, "delete"), massVerbCommand(c, "restore"), massList(c), massUndo(c))
+	}, massVerbCommand(c, "patch"), massVerbCommand(c, "delete"), massVerbCommand(c, "restore"), massList(c))
 }
 
 // massCommandTemplates holds the usage, help and argument check for each kind of mass update.
@@ -249,32 +249,4 @@ func massList(c *cli.Env) *cobra.Command {
 			return listRecords(cmd.Context(), c, "mass_update", q, query.DefaultLimit)
 		},
 	}
-}
-
-func massUndo(c *cli.Env) *cobra.Command {
-	var dryRun bool
-	cmd := &cobra.Command{
-		Use: "undo ID", Short: "Revert a mass update", Args: cli.WantArgs("ID"),
-		Example: `  tradepost record mass undo 01890f3e-7c5a-7d2b-8e4f-0123456789ab --dry-run`,
-		Long: `Revert a mass update. This works on any node that holds its records. Values that were
-changed since are skipped and listed. After you undo those changes, run it again.`,
-	}
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be reverted without changing any records")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		cl, err := c.Client()
-		if err != nil {
-			return err
-		}
-		m := api.MassUpdate{Verb: api.MassUndo, ID: args[0]}
-		if !dryRun {
-			return runMassUpdate(cmd.Context(), c, cl, m)
-		}
-		preview, err := cl.MassUpdates().Preview(cmd.Context(), m)
-		if err != nil {
-			return err
-		}
-		output := massPreviewOutput{cli.SchemaVersion, dryRun, preview}
-		return c.Print(output, output.writeUndo)
-	}
-	return cmd
 }

@@ -283,7 +283,7 @@ one with --record.
 
 Without an ID, --use resolves all open items that match the filters with the values of
 one site, whether or not they are the current ones. The command shows a preview, asks
-for confirmation, and prints the ID to pass to --undo.`,
+for confirmation, and prints the ID to pass to "tradepost undo".`,
 		Args: cli.WantArgs("[ID]", "[FIELD=VALUE...]"), ValidArgsFunction: c.CompleteFromNode(openReviewIDs),
 	}
 	actions := []string{"use_other", "keep_current", "apply", "dismiss", "void", "recall", "confirm", "increase", "revert", "restore", "unlink", "delete"}
@@ -321,7 +321,7 @@ for confirmation, and prints the ID to pass to --undo.`,
 			if len(result.Items) > 0 {
 				e.Item = result.Items[0]
 				if decision := e.Item.Text(field.Decision); action == "dismiss" && decision != "" {
-					c.Note("the item's edits were discarded; to undo this, run: tradepost review resolve --undo %s", decision)
+					c.Note("the item's edits were discarded; to undo this, run: tradepost undo %s", decision)
 				}
 			}
 			return e, err

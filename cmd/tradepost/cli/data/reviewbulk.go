@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -32,7 +33,6 @@ type bulkReviewFlags struct {
 	filter client.ReviewQuery
 	choice client.ReviewChoice
 	dryRun bool
-	undo   string
 }
 
 func (b *bulkReviewFlags) register(c *cli.Env, cmd *cobra.Command) {
@@ -42,26 +42,15 @@ func (b *bulkReviewFlags) register(c *cli.Env, cmd *cobra.Command) {
 	f.BoolVar(&b.choice.Dismiss, "dismiss-all", false, "close all matching items without changing any record")
 	f.BoolVar(&b.choice.Overwrite, "overwrite", false, "with --use, also replace values that were edited again after their conflict")
 	f.BoolVar(&b.dryRun, "dry-run", false, "show the preview of a bulk decision, and change nothing")
-	f.StringVar(&b.undo, "undo", "", "undo the bulk `decision` with this ID")
 }
 
 func (b *bulkReviewFlags) run(ctx context.Context, c *cli.Env) error {
-	if b.undo != "" && *b != (bulkReviewFlags{undo: b.undo}) {
-		return cli.UsageError("--undo", "undoes a whole decision, and takes no other flags")
-	}
-	if b.undo == "" && b.choice.Dismiss == (b.choice.Use != "") {
-		return cli.UsageError("ID", "pass the ID of an item, or one of --use, --dismiss-all and --undo")
+	if b.choice.Dismiss == (b.choice.Use != "") {
+		return cli.UsageError("ID", "pass the ID of an item, or either --use or --dismiss-all")
 	}
 	cl, err := c.Client()
 	if err != nil {
 		return err
-	}
-	if b.undo != "" {
-		result, err := cl.Reviews().Undo(ctx, b.undo)
-		if err != nil {
-			return err
-		}
-		return printDecision(c, b.undo, "reopened", result)
 	}
 	preview, err := cl.Reviews().Preview(ctx, b.filter, b.choice)
 	if err != nil {
@@ -75,13 +64,33 @@ func (b *bulkReviewFlags) run(ctx context.Context, c *cli.Env) error {
 		if err := c.Confirm("close " + cli.FormatCount(len(preview.Tokens), "review item")); err != nil {
 			return err
 		}
-		c.Note("to undo this, run: tradepost review resolve --undo %s", preview.Decision)
 	}
 	result, err := cl.Reviews().Decide(ctx, preview)
 	if err != nil {
+		if len(preview.Tokens) > preview.Irreversible.Total {
+			c.Note("if items were already closed, this reopens them: tradepost undo %s", preview.Decision)
+		}
 		return err
 	}
+	switch n := countReversible(preview, result); {
+	case n <= 0:
+	case n < result.Done:
+		c.Note("to undo this for %d of %d items, run: tradepost undo %s", n, result.Done, preview.Decision)
+	default:
+		c.Note("to undo this, run: tradepost undo %s", preview.Decision)
+	}
 	return printDecision(c, preview.Decision, "closed", result)
+}
+
+// countReversible returns how many of the closed items an undo can reopen.
+func countReversible(preview api.ReviewPreview, result api.ReviewDecisionResult) int {
+	n := result.Done - preview.Irreversible.Total
+	for _, final := range preview.Irreversible.Items {
+		if slices.ContainsFunc(result.Skipped, func(e api.ReviewEffect) bool { return e.Item == final.Item }) {
+			n++
+		}
+	}
+	return n
 }
 
 func printDecision(c *cli.Env, id, verb string, result api.ReviewDecisionResult) error {

@@ -23,19 +23,30 @@ func undoCommand(c *cli.Env) *cobra.Command {
 	changes := api.MassUpdate{Verb: api.MassUndo}
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "undo [NODE SEQ]", Short: "Undo an edit, or the changes of a user or API key", Args: cli.WantArgs("[NODE]", "[SEQ]"),
-		Long: `Undo your last edit, or the edit identified by NODE and SEQ. Both appear in the output of
-an edit and in "tradepost record history".
+		Use:   "undo [NODE SEQ | JOB | ID]",
+		Short: "Undo an edit, merge, import, mass update or review decision",
+		Args:  cli.WantArgs("[ID]", "[SEQ]"),
+		Long: `Undo a change. Pass what the command that made it printed:
 
-Fields get their previous values, created records are deleted, and deleted records are
-restored. Anything that was changed since is skipped and listed. An undo is itself an
-edit, so undoing it reapplies the original edit.
+  (nothing)   your last edit
+  NODE SEQ    an edit or a merge; see "tradepost record history"
+  JOB         an import or a mass update; see "tradepost job list"
+  ID          a mass update or a review decision, at any node that holds its records
+
+Fields get their previous values, created records are deleted, deleted and merged records
+are restored, and review items are reopened. Anything that was changed since is skipped and
+listed. The undo of an edit is itself an edit, so undoing it reapplies the original.
+
+The undo of an import keeps the records that newer ones link to, and the users, pipelines,
+stages, options and fields that it created for another CRM's export.
 
 With --by and --since, undo everything that a user or API key changed in a period. The
 command shows a preview, asks for confirmation and runs as a job. It is safe to repeat.
 Settings, changes of access, erasures, issued documents and sent email are not undone.`,
 		Example: `  tradepost undo --dry-run
   tradepost undo 3 1207
+  tradepost undo 7
+  tradepost undo 01890f3e-7c5a-7d2b-8e4f-0123456789ab
   tradepost undo --by ben@example.com --since 2h --dry-run
   tradepost undo --by webshop --since "2026-03-02 09:00" --until "2026-03-02 11:30"`,
 	}
@@ -52,10 +63,13 @@ Settings, changes of access, erasures, issued documents and sent email are not u
 			}
 			return undoUserChanges(cmd.Context(), c, changes, since, until, dryRun)
 		}
-		t := api.UndoRequest{DryRun: dryRun}
 		if len(args) == 1 {
-			return cli.UsageError(args[0], "pass both NODE and SEQ, or neither")
+			if wait != "" {
+				return cli.UsageError("--wait", "applies only to the undo of one edit")
+			}
+			return undoBulkChange(cmd.Context(), c, args[0], dryRun)
 		}
+		t := api.UndoRequest{DryRun: dryRun}
 		if len(args) == 2 {
 			node, err := cli.ResolveNode(cmd.Context(), c, args[0])
 			if err != nil {
