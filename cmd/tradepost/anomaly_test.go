@@ -72,7 +72,7 @@ func TestAnomaly_NormalWorkRaisesNoAlert(t *testing.T) {
 		}
 		for call := range 30 {
 			id := accountIDs[(hour*30+call*7)%len(accountIDs)]
-			mustRunAsAna("search", fmt.Sprintf("%c", 'a'+rune(call%26)))
+			mustRunAsAna("record", "search", fmt.Sprintf("%c", 'a'+rune(call%26)))
 			mustRunAsAna("record", "customer", "show", id)
 			mustRunAsAna("record", "list", "order", "--filter", `account == "`+id+`"`, "--limit", "20")
 		}

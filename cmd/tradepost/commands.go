@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -31,7 +30,7 @@ func run(ctx context.Context, process *cli.Process, args []string) int {
 	return cli.ExitCode(err)
 }
 
-// rootCommand returns the whole command tree, grouped as --help shows it. If args start with a data command, which
+// rootCommand returns the whole command tree, grouped as --help shows it. If args name a data command, which
 // scripts call in loops, it omits the later groups to start faster.
 func rootCommand(c *cli.Env, args ...string) *cobra.Command {
 	root := c.Root()
@@ -42,13 +41,11 @@ func rootCommand(c *cli.Env, args ...string) *cobra.Command {
 			root.AddCommand(cmd)
 		}
 	}
-	addGroup("start", "Getting Started:", []*cobra.Command{agent.DevCommand(c), cli.ContextCommand(c)})
+	addGroup("start", "Getting Started:", []*cobra.Command{agent.DevCommand(c), cli.ContextCommand(c), versionCommand(c)})
 	root.SetCompletionCommandGroupID("start")
 	root.SetHelpCommandGroupID("start") // otherwise the hidden help command adds an empty section to --help
 	addGroup("data", "Data Commands:", append(data.Commands(c), analyze.Command(c), channel.Command(c)))
-	if slices.ContainsFunc(root.Commands(), func(cmd *cobra.Command) bool {
-		return cmd.GroupID == "data" && len(args) > 0 && cmd.Name() == args[0]
-	}) {
+	if cmd, _, err := root.Find(args); err == nil && !cli.IsGroup(cmd) {
 		return root
 	}
 	addGroup("access", "Access Control Commands:", access.Commands(c))
@@ -59,7 +56,6 @@ func rootCommand(c *cli.Env, args ...string) *cobra.Command {
 			parent.AddCommand(nested[parent.Name()]...)
 		}
 	}
-	root.AddCommand(versionCommand(c))
 	root.Version = formatVersion(cli.BuildInfo(c))
 	root.Flags().Bool("version", false, "print the version")
 	root.SetVersionTemplate("{{.Version}}\n")

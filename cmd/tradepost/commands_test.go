@@ -55,7 +55,7 @@ func TestRecordLifecycle(t *testing.T) {
 	if r.code != cli.ExitOK {
 		t.Errorf("--json: exit %d\n%s", r.code, r.stderr)
 	}
-	wantContains(t, mustRun(t, d, "search", "from", "--entity", "account"), "From JSON")
+	wantContains(t, mustRun(t, d, "record", "search", "from", "--entity", "account"), "From JSON")
 	mustRun(t, d, "record", "delete", "account", id, "--yes", "--wait", "committed")
 	if r := tradepost(t, d, "", "record", "get", "account", id); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "[deleted]") {
 		t.Errorf("get a deleted record: exit %d\n%s", r.code, r.stderr)

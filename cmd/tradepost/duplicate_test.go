@@ -25,17 +25,17 @@ func TestDuplicate(t *testing.T) {
 		t.Errorf("first record: unexpected warning: %s", stderr)
 	}
 	duplicate, stderr := create("name=ACME", "phone=+351210000100", "email=a@acme.example", "territory=iberia")
-	if !strings.Contains(stderr, "tradepost duplicate merge account "+duplicate+" "+original) {
+	if !strings.Contains(stderr, "tradepost record duplicate merge account "+duplicate+" "+original) {
 		t.Errorf("duplicate record: want a merge hint, got %s", stderr)
 	}
-	if got := mustRun(t, d, "duplicate", "list", "account"); !strings.Contains(got, "same phone, same name") {
-		t.Errorf("duplicate list:\n%s", got)
+	if got := mustRun(t, d, "record", "duplicate", "list", "account"); !strings.Contains(got, "same phone, same name") {
+		t.Errorf("record duplicate list:\n%s", got)
 	}
-	if r := tradepost(t, d, "", "duplicate", "list", "account", "--detailed-exitcode"); r.code != cli.ExitNeedsReview {
+	if r := tradepost(t, d, "", "record", "duplicate", "list", "account", "--detailed-exitcode"); r.code != cli.ExitNeedsReview {
 		t.Errorf("--detailed-exitcode with duplicates: got exit %d, want 2", r.code)
 	}
 	var merge cli.EditOutput
-	merged := mustRun(t, d, "duplicate", "merge", "account", duplicate, original, "--take", "name", "-o", "json")
+	merged := mustRun(t, d, "record", "duplicate", "merge", "account", duplicate, original, "--take", "name", "-o", "json")
 	must(t, json.Unmarshal([]byte(merged), &merge))
 	got := mustRun(t, d, "record", "get", "account", duplicate)
 	if !strings.Contains(got, original) || !strings.Contains(got, "a@acme.example") || !strings.Contains(got, "ACME") {
@@ -47,12 +47,12 @@ func TestDuplicate(t *testing.T) {
 	}
 	create("name=Harbour Hotel")
 	sameNameID, _ := create("name=Harbour Hotel")
-	if got := mustRun(t, d, "duplicate", "list", "account"); !strings.Contains(got, sameNameID) {
+	if got := mustRun(t, d, "record", "duplicate", "list", "account"); !strings.Contains(got, sameNameID) {
 		t.Errorf("records with the same name are not listed:\n%s", got)
 	}
-	pair := strings.Fields(strings.Split(mustRun(t, d, "duplicate", "list", "account", "--limit", "1"), "\n")[1])
-	mustRun(t, d, "duplicate", "dismiss", "account", pair[3], pair[6])
-	if got := mustRun(t, d, "duplicate", "list", "account"); strings.Contains(got, sameNameID) {
+	pair := strings.Fields(strings.Split(mustRun(t, d, "record", "duplicate", "list", "account", "--limit", "1"), "\n")[1])
+	mustRun(t, d, "record", "duplicate", "dismiss", "account", pair[3], pair[6])
+	if got := mustRun(t, d, "record", "duplicate", "list", "account"); strings.Contains(got, sameNameID) {
 		t.Errorf("dismissed pair is still listed:\n%s", got)
 	}
 }

@@ -110,8 +110,8 @@ func TestImport_KeyOfAMergedRecord(t *testing.T) {
 	importCounting(t, d, api.JobCounts{Created: 2}, "account", file)
 	id := func(key string) string { return exportedRows(t, d, "account", "id", `external_id == "`+key+`"`) }
 	a, b, c := id("A"), id("B"), id("C")
-	mustRun(t, d, "duplicate", "merge", "account", a, b, "--yes")
-	mustRun(t, d, "duplicate", "merge", "account", b, c, "--yes")
+	mustRun(t, d, "record", "duplicate", "merge", "account", a, b, "--yes")
+	mustRun(t, d, "record", "duplicate", "merge", "account", b, c, "--yes")
 
 	importCounting(t, d, api.JobCounts{Unchanged: 1, Skipped: 1}, "account", file)
 	importCounting(t, d, api.JobCounts{Updated: 1}, "account", "external_id,employees\nA,7\n")

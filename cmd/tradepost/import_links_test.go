@@ -50,7 +50,7 @@ func TestImportCompaniesWithPeople(t *testing.T) {
 	importCounting(t, d, api.JobCounts{Created: 3}, "user", "name,email\nConor Daly,c@example.com\nJon Ek,j@example.com\nJon Oak,o@example.com\n")
 	const old, kept = "019b76da-a801-7329-adab-29a127995651", "019b76da-a801-7329-adab-29a127995652"
 	importCounting(t, d, api.JobCounts{Created: 2}, "account", "id,name\n"+old+",Euro\n"+kept+",Euro Foods\n", "--key", "id")
-	mustRun(t, d, "duplicate", "merge", "account", old, kept, "--yes")
+	mustRun(t, d, "record", "duplicate", "merge", "account", old, kept, "--yes")
 	const file = `Company,Last Name,Owner,Address,Town,Eircode,VAT No,Company Phone
 Deli,Murphy,Conor,12 Main St,Cork,T12 X2Y3,IE6388047V,+353 21 427 1234
 Deli,Walsh,,,,,,

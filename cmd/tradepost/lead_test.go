@@ -21,17 +21,17 @@ func TestLeadConvert(t *testing.T) {
 	d := newTestNode(t)
 	costa := createRecord(t, d, "account", "name=Costa")
 	lead := createRecord(t, d, "lead", "first_name=Rui", "last_name=Costa", "company=Costa Lda")
-	r := tradepost(t, d, "", "lead", "convert", lead.ID)
+	r := tradepost(t, d, "", "sales", "lead", "convert", lead.ID)
 	if r.code != cli.ExitFailed {
 		t.Errorf("lead that matches an account: exit %d", r.code)
 	}
 	wantContains(t, r.stderr, "--account", costa.ID, "Costa", "name", "[possible_duplicate]")
-	out := mustRun(t, d, "lead", "convert", lead.ID, "--account", costa.ID, "name=Nets", "amount=950 EUR")
+	out := mustRun(t, d, "sales", "lead", "convert", lead.ID, "--account", costa.ID, "name=Nets", "amount=950 EUR")
 	wantContains(t, out, "account "+costa.ID+" Costa", "Rui Costa", "Nets", "committed (node")
-	if r := tradepost(t, d, "", "lead", "convert", lead.ID, "--no-opportunity", "name=Nets"); r.code != cli.ExitUsage {
+	if r := tradepost(t, d, "", "sales", "lead", "convert", lead.ID, "--no-opportunity", "name=Nets"); r.code != cli.ExitUsage {
 		t.Errorf("opportunity fields with --no-opportunity: exit %d", r.code)
 	}
-	if r := tradepost(t, d, "", "lead", "convert", lead.ID, "--account", "new"); r.code != cli.ExitFailed {
+	if r := tradepost(t, d, "", "sales", "lead", "convert", lead.ID, "--account", "new"); r.code != cli.ExitFailed {
 		t.Errorf("already converted lead: exit %d\n%s", r.code, r.stderr)
 	}
 }

@@ -93,7 +93,7 @@ func checkDebugBundleHasNoSecrets(t *testing.T, d *testNode, dir string) {
 	canaries := []string{"Canary Customer", "canary.user@example.com", "canary-mail-login", "canary-mail-password", "canarysearched"}
 	mustRun(t, d, "record", "create", "account", "name="+canaries[0])
 	mustRun(t, d, "record", "create", "user", "name=Bird", "email="+canaries[1])
-	mustRun(t, d, "search", canaries[4])
+	mustRun(t, d, "record", "search", canaries[4])
 	password, config, bundle := filepath.Join(dir, "mail.password"), filepath.Join(dir, "tradepost.yaml"), filepath.Join(t.TempDir(), "debug.tar.gz")
 	must(t, os.WriteFile(password, []byte(canaries[3]), 0o600))
 	const settings = "dir: %s\ncity: Allowedville\nweb_address: https://hq.example.com\n" +

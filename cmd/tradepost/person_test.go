@@ -18,10 +18,10 @@ func TestPersonNeedsNameOrEmail(t *testing.T) {
 			t.Errorf("%q: exit %d\n%s", args, r.code, r.stderr)
 		}
 	}
-	if got := mustRun(t, d, "search", "kim"); !strings.Contains(got, "kim@example.com") {
+	if got := mustRun(t, d, "record", "search", "kim"); !strings.Contains(got, "kim@example.com") {
 		t.Errorf("the title is not the email address:\n%s", got)
 	}
-	mustRun(t, d, "lead", "convert", lead)
+	mustRun(t, d, "sales", "lead", "convert", lead)
 	wantExportedRows(t, d, "contact", "email", `account.name == "kim@example.com"`, "kim@example.com")
 
 	mustRun(t, d, "record", "create", "contact", "first_name=Rex")

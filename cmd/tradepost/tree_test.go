@@ -161,28 +161,28 @@ func TestEveryListHasJSON(t *testing.T) {
 	args := map[string][]string{
 		"backup list":               {"--from", t.TempDir()},
 		"record list":               {"account"},
-		"duplicate list":            {"account"},
+		"record duplicate list":     {"account"},
 		"record tag list":           {"account"},
 		"record get":                {"account", account},
 		"record customer show":      {account},
 		"review show":               {conflict},
 		"report":                    {"account", "--group", "name"},
 		"job show":                  {"1"},
-		"search":                    {"acme"},
+		"record search":             {"acme"},
 		"schema rule show":          {"named"},
 		"role show":                 {"interns"},
 		"user service-account show": {"erp"},
 		"schema entity show":        {"account"},
 		"plan show":                 {plan},
 		"node status":               {"1"},
-		"file list":                 {"account", account},
+		"record file list":          {"account", account},
 		"channel email show":        {email.Record.ID},
 	}
 	readCommands := []string{"list", "show", "get", "status", "check", "version", "report", "search", "list-peers"}
 	count := 0
 	walkCommands(commandTree(), func(cmd *cobra.Command) {
 		path := strings.TrimPrefix(cmd.CommandPath(), "tradepost ")
-		if cmd.HasSubCommands() || !slices.Contains(readCommands, cmd.Name()) || path == "file get" { // file get prints the file's contents
+		if cmd.HasSubCommands() || !slices.Contains(readCommands, cmd.Name()) || path == "record file get" { // file get prints the file's contents
 			return
 		}
 		if slices.Contains(masterOnlyCommands, path) || path == "plugin show" || path == "analyze model show" { // only a master can create these

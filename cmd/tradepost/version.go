@@ -19,7 +19,6 @@ func versionCommand(c *cli.Env) *cobra.Command {
 		Use:     "version",
 		Short:   "Print the version",
 		Example: `  tradepost version -o json`,
-		Hidden:  true,
 		Args:    cli.WantArgs(),
 		RunE: func(*cobra.Command, []string) error {
 			v := cli.BuildInfo(c)

@@ -53,7 +53,7 @@ func TestMirror_FollowsRecordsAndSchema(t *testing.T) {
 		"record update account " + acme + " name=Acme", // changes no value
 		"record update contact " + contact + " national_id=A-1",
 		"record delete order " + order, "record restore order " + order,
-		"duplicate merge account " + twin + " " + acme,
+		"record duplicate merge account " + twin + " " + acme,
 		"record update stage " + catalog.ProspectingStage.String() + " name=Visit",
 		"privacy erase contact:" + contact + " --reason request --confirm",
 		"schema field add account grant --kind integer", "record update account " + acme + " grant=-3",

@@ -75,7 +75,7 @@ test("a file attached offline reaches the masters after the branch reconnects", 
   const account = [`id=${id}`, "name=Signal Box", "territory=lagos"];
   await cluster.run(offlineBranch, "record", "create", "account", ...account, "--wait", "committed");
   const files = async (node: string) =>
-    JSON.parse(await cluster.run(node, "file", "list", "account", id, "-o", "json"));
+    JSON.parse(await cluster.run(node, "record", "file", "list", "account", id, "-o", "json"));
   await page.goto(`/app/account/${id}`);
   const content = "tide table ".repeat(20_000);
   await cluster.run("m1", "wan", "cut", offlineBranch);
@@ -94,7 +94,7 @@ test("a file attached offline reaches the masters after the branch reconnects", 
   }
   await expect.poll(async () => JSON.stringify(await files("m1")), { timeout: 30_000 }).toContain("tides");
   const [, file = ""] = /"id": *"([^"]+)"/.exec(JSON.stringify(await files("m1"))) ?? [];
-  expect(await cluster.run("m1", "file", "get", file)).toBe(content);
+  expect(await cluster.run("m1", "record", "file", "get", file)).toBe(content);
   await page.getByText("Uploading", { exact: true }).waitFor({ state: "detached" });
 
   await page.getByRole("button", { name: "Delete tides" }).click();

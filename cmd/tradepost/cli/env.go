@@ -233,6 +233,12 @@ func invalidTokenRune(r rune) bool { return r <= ' ' || r > '~' }
 // also runs on its own.
 const RunnableGroupAnnotation = "runs-alone"
 
+// IsGroup reports whether cmd only holds subcommands.
+func IsGroup(cmd *cobra.Command) bool {
+	_, runnable := cmd.Annotations[RunnableGroupAnnotation]
+	return cmd.HasSubCommands() && !runnable
+}
+
 // CommandGroup adds children to cmd as subcommands and returns cmd. Without arguments, cmd prints its
 // help, and with "help COMMAND", that of a subcommand. An unknown subcommand is a usage error.
 func CommandGroup(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
@@ -256,7 +262,7 @@ func printHelp(group *cobra.Command, path []string) error {
 	if err != nil {
 		return UsageError("help", "%s", err)
 	}
-	if _, runnable := cmd.Annotations[RunnableGroupAnnotation]; len(rest) > 0 && cmd.HasSubCommands() && !runnable {
+	if len(rest) > 0 && IsGroup(cmd) {
 		return unknownCommandError(cmd, rest[0])
 	}
 	cmd.InitDefaultHelpFlag()
@@ -270,13 +276,34 @@ func unknownCommandError(group *cobra.Command, name string) error {
 			names = append(names, child.Name())
 		}
 	}
-	return UsageError(name, "no such command%s", query.Suggest(name, names))
+	suggestion := query.Suggest(name, names)
+	elsewhere := commandsNamed(group, name)
+	if len(elsewhere) == 0 {
+		elsewhere = commandsNamed(group.Root(), name)
+	}
+	if n := len(elsewhere); n > 0 && n <= maxSuggestions {
+		suggestion = "; did you mean `" + strings.Join(elsewhere, "` or `") + "`?"
+	}
+	return UsageError(name, "no such command%s", suggestion)
+}
+
+// maxSuggestions keeps a common verb, such as list, from suggesting unrelated commands.
+const maxSuggestions = 3
+
+// commandsNamed returns the paths of the commands with a name, at any depth below group.
+func commandsNamed(group *cobra.Command, name string) (paths []string) {
+	for _, child := range group.Commands() {
+		if child.Name() == name && !child.Hidden {
+			paths = append(paths, child.CommandPath())
+		}
+		paths = append(paths, commandsNamed(child, name)...)
+	}
+	return paths
 }
 
 // flagError turns a flag parsing error into a usage error. For an unknown flag it suggests a similar one.
 func flagError(cmd *cobra.Command, err error) error {
-	_, runnable := cmd.Annotations[RunnableGroupAnnotation]
-	if args := cmd.Flags().Args(); len(args) > 0 && cmd.HasSubCommands() && !runnable {
+	if args := cmd.Flags().Args(); len(args) > 0 && IsGroup(cmd) {
 		return unknownCommandError(cmd, args[0]) // the flag may belong to the command that was meant
 	}
 	if unknown, ok := strings.CutPrefix(err.Error(), "unknown flag: --"); ok {

@@ -11,9 +11,10 @@ import (
 // Commands returns the top-level commands of this package.
 func Commands(c *cli.Env) []*cobra.Command {
 	record := recordCommand(c)
-	record.AddCommand(massCommand(c), tagCommand(c), favoriteCommand(c), viewCommand(c), customerCommand(c))
-	sales := cli.CommandGroup(&cobra.Command{Use: "sales", Short: "Manage quotes, orders, invoices and allocations"},
-		quoteCommand(c), orderCommand(c), invoiceCommand(c), allocationCommand(c))
+	record.AddCommand(massCommand(c), tagCommand(c), favoriteCommand(c), viewCommand(c), customerCommand(c),
+		searchCommand(c), fileCommand(c), duplicateCommand(c))
+	sales := cli.CommandGroup(&cobra.Command{Use: "sales", Short: "Manage leads, quotes, orders, invoices and allocations"},
+		leadCommand(c), quoteCommand(c), orderCommand(c), invoiceCommand(c), allocationCommand(c))
 	schema := cli.CommandGroup(&cobra.Command{Use: "schema", Short: "Manage entities, fields and rules",
 		Long: `Manage entities, fields and rules. The web app calls entities "objects" and link fields
 "lookups".`},
@@ -21,8 +22,8 @@ func Commands(c *cli.Env) []*cobra.Command {
 	export := exportCommand(c)
 	export.AddCommand(mirrorCommand(c))
 	return []*cobra.Command{
-		record, searchCommand(c), importCommand(c), export, jobCommand(c), fileCommand(c), undoCommand(c),
-		duplicateCommand(c), reviewCommand(c), reportCommand(c), leadCommand(c), sales, schema, webhookCommand(c), workflowCommand(c), pluginCommand(c),
+		record, importCommand(c), export, jobCommand(c), undoCommand(c), reviewCommand(c), reportCommand(c),
+		sales, schema, webhookCommand(c), workflowCommand(c), pluginCommand(c),
 	}
 }
 

@@ -89,7 +89,7 @@ func customerShow(c *cli.Env) *cobra.Command {
 		Use: "show ID|NAME...", Short: "Show an overview of an account or contact", Args: cli.WantArgs("ID|NAME..."),
 		Long: `Show an overview of a customer: addresses, contacts, open opportunities, orders (with
 days late), invoices, unallocated payments, balances, cases, feedback and recent activity.
-As in "tradepost search", you can pass just the beginning of a name.`,
+As in "tradepost record search", you can pass just the beginning of a name.`,
 		Example: `  tradepost record customer show costa
   tradepost record customer show 01890f3e-7c5a-7d2b-8e4f-0123456789ab --limit 20`,
 	}

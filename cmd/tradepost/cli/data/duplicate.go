@@ -23,8 +23,8 @@ func duplicateCommand(c *cli.Env) *cobra.Command {
 func duplicateList(c *cli.Env) *cobra.Command {
 	limit, detailed := query.DefaultLimit, false
 	cmd := &cobra.Command{Use: "list ENTITY", Short: "List possible duplicates, most likely first",
-		Example: `  tradepost duplicate list account
-  tradepost duplicate list contact --limit 20`,
+		Example: `  tradepost record duplicate list account
+  tradepost record duplicate list contact --limit 20`,
 		Args: cli.WantArgs("ENTITY"), ValidArgs: dedupe.Entities}
 	cmd.Flags().IntVar(&limit, "limit", limit, "maximum number of pairs to show")
 	cli.AddDetailedExitCodeFlag(cmd, &detailed, "there are possible duplicates")
@@ -72,7 +72,7 @@ links to SOURCE then point to TARGET, including links that other users create la
 
 To reverse a merge, pass the node and seq that it prints to "tradepost undo", or restore
 SOURCE with "tradepost record restore".`,
-		Example: `  tradepost duplicate merge account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab --take phone,email`,
+		Example: `  tradepost record duplicate merge account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab --take phone,email`,
 	}
 	cmd.Flags().StringSliceVar(&take, "take", nil, "fields to take from SOURCE instead of TARGET")
 	c.CompleteFlagFromNode(cmd, "take", cli.CompleteFieldNames)
@@ -94,7 +94,7 @@ func duplicateDismiss(c *cli.Env) *cobra.Command {
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Mark two similar records as not duplicates. No node lists the pair again unless you delete
 the dismissal record that this command creates.`,
-		Example: `  tradepost duplicate dismiss account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab`,
+		Example: `  tradepost record duplicate dismiss account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 				return api.Duplicates().Dismiss(ctx, args[0], args[1], args[2], w)
@@ -118,7 +118,7 @@ func prepareDuplicateWarning(ctx context.Context, c *cli.Env, cl *client.Client,
 			return
 		}
 		existing := duplicates.Items[0].Records[0]
-		c.Note("possible duplicate of %s (%s). To merge them, run: tradepost duplicate merge %s %s %s",
+		c.Note("possible duplicate of %s (%s). To merge them, run: tradepost record duplicate merge %s %s %s",
 			existing.Title, strings.Join(duplicates.Items[0].Reasons, ", "), entity, created.Item.ID, existing.ID)
 	}
 }

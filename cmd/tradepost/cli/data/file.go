@@ -28,7 +28,7 @@ func fileAdd(c *cli.Env) *cobra.Command {
 		Args:              cli.WantArgs("ENTITY", "ID", "PATH..."),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long:              `Attach files to a record. An interrupted upload resumes where it stopped.`,
-		Example:           "  tradepost file add order 01890f3e-7c5a-7d2b-8e4f-0123456789ab contract.pdf",
+		Example:           "  tradepost record file add order 01890f3e-7c5a-7d2b-8e4f-0123456789ab contract.pdf",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cl, err := c.Client()
 			if err != nil {
@@ -59,7 +59,7 @@ func fileList(c *cli.Env) *cobra.Command {
 		Short:             "List the files of a record, newest first",
 		Args:              cli.WantArgs("ENTITY", "ID"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Example:           `  tradepost file list order 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Example:           `  tradepost record file list order 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -81,7 +81,7 @@ func fileList(c *cli.Env) *cobra.Command {
 func fileGet(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "get FILE", Short: "Download a file to standard output", Args: cli.WantArgs("FILE"),
-		Example: "  tradepost file get 01890f3e-7c5a-7d2b-8e4f-0123456789ab >contract.pdf",
+		Example: "  tradepost record file get 01890f3e-7c5a-7d2b-8e4f-0123456789ab >contract.pdf",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {

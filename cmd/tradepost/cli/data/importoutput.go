@@ -125,7 +125,7 @@ func (output ImportOutput) write(w io.Writer) {
 	g.Render(w)
 	writePending(w, output.Job, output.Pending)
 	if output.PossibleDuplicates > 0 {
-		fmt.Fprintf(w, "\npossible duplicates among the new records: %d; run `tradepost duplicate list`\n", output.PossibleDuplicates)
+		fmt.Fprintf(w, "\npossible duplicates among the new records: %d; run `tradepost record duplicate list`\n", output.PossibleDuplicates)
 	}
 	if output.Linked > 0 {
 		fmt.Fprintf(w, "\nadditional linked records: %d\n", output.Linked)

@@ -43,8 +43,8 @@ arguments set fields of the opportunity.
 If the lead may match an existing customer, the command lists the matches and changes
 nothing. Choose with --account and --contact. In existing records, only empty fields are
 filled. If two branches convert the same lead, both get the same records.`,
-		Example: `  tradepost lead convert 01890f3e-7c5a-7d2b-8e4f-0123456789ab name="Nets for two boats" amount="950 EUR" close_date=2026-12-01
-  tradepost lead convert 01890f3e-7c5a-7d2b-8e4f-0123456789ab --account 01890f3e-7c5a-7d2b-8e4f-0123456789ac --contact new --no-opportunity`,
+		Example: `  tradepost sales lead convert 01890f3e-7c5a-7d2b-8e4f-0123456789ab name="Nets for two boats" amount="950 EUR" close_date=2026-12-01
+  tradepost sales lead convert 01890f3e-7c5a-7d2b-8e4f-0123456789ab --account 01890f3e-7c5a-7d2b-8e4f-0123456789ac --contact new --no-opportunity`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&req.Account, "account", "", `ID of an existing account to use, or "new"`)

@@ -21,8 +21,8 @@ beginning of a word in the record, or any part of a word in Chinese, Japanese, K
 Thai. Exact name matches are listed first. Accents and phone number formatting are ignored.
 A phone number without a country code uses the site's. If nothing matches, the search
 allows one wrong letter in a word.`,
-		Example: `  tradepost search hausler --entity account,contact
-  tradepost search 020 7946 0199`,
+		Example: `  tradepost record search hausler --entity account,contact
+  tradepost record search 020 7946 0199`,
 	}
 	cmd.Flags().StringSliceVar(&entities, "entity", nil, "entities to search (default: all)")
 	cmd.Flags().IntVar(&limit, "limit", 20, "maximum number of results, at most 100")
