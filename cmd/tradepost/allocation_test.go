@@ -26,22 +26,27 @@ func TestAllocation(t *testing.T) {
 	for range 2 {
 		mustRun(t, d, "sales", "allocation", "transfer", "hq", "porto", "BRASS", "1")
 	}
-	wantContains(t, collapseSpaces(mustRun(t, d, "sales", "allocation", "list")), "hq Sextant 8", "porto Sextant 2", "credit for Acme", "shared credit")
+	wantContains(t, collapseSpaces(mustRun(t, d, "record", "list", "allocation")), "hq Sextant 8", "porto Sextant 2")
+	wantContains(t, collapseSpaces(mustRun(t, d, "record", "list", "credit_limit")), "hq Acme", "hq 50")
+	orders := func(approval string) string {
+		const fields = "number,site,account,shortfall,approval_reason"
+		return mustRun(t, d, "record", "list", "order", "--filter", `approval == "`+approval+`"`, "--fields", fields)
+	}
 
 	order := createRecord(t, d, "order", "number=O-1", "account.name=Acme", "order_date=2026-01-05", "status=confirmed")
 	createRecord(t, d, "order_line", "order="+order.ID, "product.code=BRASS", "quantity=9")
-	wantContains(t, mustRun(t, d, "sales", "order", "list-pending"), order.Text("number"), "hq", "Acme", "Sextant: 9 requested, 8 available at hq")
+	wantContains(t, orders("waiting"), order.Text("number"), "hq", "Acme", "Sextant: 9 requested, 8 available at hq")
 	wantContains(t, mustRun(t, d, "record", "update", "order", order.ID, "description=Soon"), "pending approval: Sextant: 9 requested, 8 available at hq")
 	if r := tradepost(t, d, "", "sales", "order", "reject", order.Text("number")); r.code != cli.ExitUsage {
 		t.Errorf("reject without a reason: exit %d", r.code)
 	}
 	mustRun(t, d, "sales", "order", "reject", order.Text("number"), "--reason", "Offer rope")
-	wantContains(t, mustRun(t, d, "sales", "order", "list-pending", "--site", "hq"), "refused", "Offer rope")
+	wantContains(t, orders("refused"), "Offer rope")
 	if r := tradepost(t, d, "", "record", "update", "order", order.ID, "status=shipped"); r.code != cli.ExitFailed {
 		t.Errorf("ship a rejected order: exit %d\n%s", r.code, r.stderr)
 	}
 	mustRun(t, d, "sales", "order", "approve", order.Text("number"))
-	wantContains(t, collapseSpaces(mustRun(t, d, "sales", "allocation", "list", "--site", "hq")), "Sextant 8 9 -1")
+	wantContains(t, collapseSpaces(mustRun(t, d, "record", "list", "allocation")), "hq Sextant 8 9 -1")
 	if r := tradepost(t, d, "", "sales", "order", "approve", order.ID); r.code != cli.ExitFailed {
 		t.Errorf("approve an order without a shortfall: exit %d", r.code)
 	}
@@ -60,7 +65,7 @@ func TestAllocation(t *testing.T) {
 			t.Errorf("import with an unknown site: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 		}
 	}
-	wantContains(t, collapseSpaces(mustRun(t, d, "sales", "allocation", "list")), "hq Tar 40", "porto Tar 20")
+	wantContains(t, collapseSpaces(mustRun(t, d, "record", "list", "allocation")), "hq Tar 40", "porto Tar 20")
 	if r := tradepost(t, d, "", "sales", "allocation", "set", "hq", "ROPE", "1"); r.code != cli.ExitFailed {
 		t.Errorf("unknown product: exit %d\n%s", r.code, r.stderr)
 	}

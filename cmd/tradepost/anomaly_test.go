@@ -36,7 +36,7 @@ func TestBreakGlassLifecycle(t *testing.T) {
 		t.Errorf("self-approval: exit %d\n%s", r.code, r.stdout)
 	}
 	mustRun(t, d, "role", "break-glass", "approve", id)
-	wantContains(t, mustRun(t, d, "role", "break-glass", "list"), "ana@example.com", "service", "Rui is ill", "4711")
+	wantContains(t, mustRun(t, d, "record", "list", "break_glass"), "ana@example.com", "service", "Rui is ill", "4711")
 	wantContains(t, mustRun(t, d, "review", "list", "--kind", "alert"), "break_glass")
 	mustRun(t, d, "role", "break-glass", "end", id)
 

@@ -55,7 +55,7 @@ func TestUsageErrors(t *testing.T) {
 		{"record list account -o xml", `--output: invalid format "xml"; use table, json or yaml`},
 		{"record list account --timeout -1s", "--timeout"},
 		{"record list account --token-file /does/not/exist", "--token-file"},
-		{"record get account nonsense", "nonsense"},
+		{"record get contact nonsense", "nonsense"},
 		{"record create account", "FIELD=VALUE"},
 		{"record create account name", "want FIELD=VALUE"},
 		{"record create account naem=Acme", "did you mean \"name\"?"},

@@ -26,8 +26,9 @@ func TestMassUpdate_ViewUpdateAndUndo(t *testing.T) {
 	for _, name := range []string{"Alta", "Bolt", "Coal"} {
 		mustRun(t, d, "record", "create", "account", "name="+name, "industry=Mining", "tags=old")
 	}
-	mustRun(t, d, "record", "view", "save", "account", "Mines", "--filter", `industry == "Mining"`, "--fields", "name,tags", "--sort", "-name", "--shared")
-	wantSubstrings(t, mustRun(t, d, "record", "view", "list"), "Mines", "admin")
+	mustRun(t, d, "record", "create", "saved_view", "name=Mines", "entity=account",
+		`filter=industry == "Mining"`, "fields=name,tags", "sort=-name", "shared=true")
+	wantSubstrings(t, mustRun(t, d, "record", "list", "saved_view"), "Mines", "admin")
 	listed := mustRun(t, d, "record", "list", "account", "--view", "mines", "--filter", `name != "Bolt"`)
 	if strings.Index(listed, "Coal") > strings.Index(listed, "Alta") || strings.Contains(listed, "Bolt") || strings.Contains(listed, "INDUSTRY") {
 		t.Errorf("view has the wrong rows, order or columns:\n%s", listed)
@@ -43,12 +44,12 @@ func TestMassUpdate_ViewUpdateAndUndo(t *testing.T) {
 	if job.Counts.Updated != 3 || job.Mass == nil {
 		t.Fatalf("got job %+v, want a mass update of 3 records", job)
 	}
-	wantSubstrings(t, mustRun(t, d, "record", "tag", "list", "account"), "deep        3", "dug         3")
+	wantSubstrings(t, collapseSpaces(mustRun(t, d, "report", "account", "--group", "tags")), "deep 3", "dug 3")
 	wantSubstrings(t, mustRun(t, d, "job", "show", "1"), "(mass patch)", "3 changed, 0 failed")
-	wantSubstrings(t, mustRun(t, d, "record", "mass", "list"), "tags+=dug,deep tags-=old description=hole", "done")
+	wantSubstrings(t, mustRun(t, d, "record", "list", "mass_update"), "tags+=dug,deep tags-=old description=hole", "done")
 	wantSubstrings(t, mustRun(t, d, "undo", job.Mass.MassUpdate, "--dry-run"), "3 records would be reverted")
 	wantSubstrings(t, mustRun(t, d, "undo", job.Mass.MassUpdate), "3 records reverted, 0 values skipped")
-	wantSubstrings(t, mustRun(t, d, "record", "tag", "list", "account"), "old        3")
+	wantSubstrings(t, collapseSpaces(mustRun(t, d, "report", "account", "--group", "tags")), "old 3")
 	for _, arg := range []string{"name+=x", "tags+=", "tags-= ,"} {
 		if r := tradepost(t, d, "", "record", "mass", "update", "account", arg, "--yes"); r.code != cli.ExitUsage {
 			t.Errorf("%s: exit %d, %s", arg, r.code, r.stderr)
@@ -77,8 +78,8 @@ func TestRecycleBinHistoryAndUndo(t *testing.T) {
 	wantSubstrings(t, mustRun(t, d, "record", "history", "account", id), "restored", "deleted", "changed", "Acme Lda", "created")
 	mustRun(t, d, "record", "update", "account", id, "phone=112", "tags=vip")
 	wantSubstrings(t, mustRun(t, d, "undo", "--dry-run"), "phone, tags")
-	mustRun(t, d, "record", "favorite", "add", "account", id)
-	wantSubstrings(t, mustRun(t, d, "record", "favorite", "list"), "Acme Lda")
+	mustRun(t, d, "record", "create", "favorite", "entity=account", "record="+id, "user=admin")
+	wantSubstrings(t, mustRun(t, d, "record", "list", "favorite"), id)
 	mustRun(t, d, "record", "delete", "account", id, "--yes")
 	wantSubstrings(t, mustRun(t, d, "record", "mass", "restore", "account", "--yes"), "1 changed, 0 failed")
 }

@@ -22,8 +22,8 @@ func TestRuleLifecycle(t *testing.T) {
 	wantContains(t, validation, "1 of 2 opportunity records violate the rule", "Old", "How much?")
 	mustRun(t, d, "schema", "rule", "add", "won", "--entity", "opportunity", "--field", "amount",
 		"--expression", expression, "--message", "A sale that is won has an amount")
-	wantContains(t, mustRun(t, d, "schema", "rule", "list"), "won", "opportunity", "validation", expression)
-	wantContains(t, mustRun(t, d, "schema", "rule", "show", "won"), "A sale that is won has an amount", "active      true")
+	wantContains(t, mustRun(t, d, "record", "list", "rule"), "won", "opportunity", "validation", expression)
+	wantContains(t, mustRun(t, d, "record", "get", "rule", "won"), "A sale that is won has an amount", "active      true")
 
 	r := tradepost(t, d, "", "record", "create", "opportunity", "name=New", "account.name=Acme", "stage=Closed Won")
 	if r.code != cli.ExitFailed || !strings.Contains(r.stderr, "amount: A sale that is won has an amount") {
@@ -49,9 +49,9 @@ func TestRuleLifecycle(t *testing.T) {
 	}
 	wantContains(t, mustRun(t, d, "record", "list", "opportunity", "--fields", "next_step"), "call Old", "call Next")
 	mustRun(t, d, "schema", "rule", "add", "short", "--entity", "opportunity", "--expression", `size(next_step) <= 9`)
-	mustRun(t, d, "schema", "rule", "edit", "next", "--expression", `"phone " + name`)
+	mustRun(t, d, "record", "update", "rule", "next", `expression="phone " + name`)
 	wantContains(t, mustRun(t, d, "schema", "rule", "apply", "next"), "1 of 2 records", "skipped 1")
-	mustRun(t, d, "schema", "rule", "remove", "short")
+	mustRun(t, d, "record", "delete", "rule", "short", "--yes")
 	if r := tradepost(t, d, "", "schema", "rule", "apply", "won"); r.code != cli.ExitFailed {
 		t.Errorf("apply a validation rule: exit %d", r.code)
 	}
@@ -68,13 +68,13 @@ func TestRuleLifecycle(t *testing.T) {
 			}
 		}
 	}
-	if r := tradepost(t, d, "", "schema", "rule", "edit", "lost", "--active=false"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "no such rule") {
+	if r := tradepost(t, d, "", "record", "update", "rule", "lost", "active=false"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "no rule with") {
 		t.Errorf("edit an unknown rule: exit %d\n%s", r.code, r.stderr)
 	}
-	mustRun(t, d, "schema", "rule", "edit", "won", "--active=false")
+	mustRun(t, d, "record", "update", "rule", "won", "active=false")
 	mustRun(t, d, "record", "create", "opportunity", "name=New", "account.name=Acme", "stage=Closed Won")
-	mustRun(t, d, "schema", "rule", "remove", "won")
-	if out := mustRun(t, d, "schema", "rule", "list"); strings.Contains(out, "won") {
+	mustRun(t, d, "record", "delete", "rule", "won", "--yes")
+	if out := mustRun(t, d, "record", "list", "rule"); strings.Contains(out, "won") {
 		t.Errorf("removed rule is still listed:\n%s", out)
 	}
 }

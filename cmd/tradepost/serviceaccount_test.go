@@ -31,27 +31,23 @@ func TestServiceAccountLifecycle(t *testing.T) {
 	}
 	first := saveToken("user", "service-account", "add", "erp", "--role", "erp", "--from", "127.0.0.0/8,::1")
 	checkAccess(true, "Acme")
-	for _, args := range [][]string{
-		{"user", "service-account", "list"},
-		{"user", "service-account", "show", "erp"},
-		{"user", "service-account", "show", "erp", "-o", "json"},
-	} {
-		text := mustRun(t, d, args...)
-		wantContains(t, text, "erp", "127.0.0.0/8")
-		if strings.Contains(text, first) || strings.Contains(text, "hash") {
-			t.Errorf("%v reveals the token: %s", args, text)
-		}
+	list := mustRun(t, d, "record", "list", "service_account")
+	details := mustRun(t, d, "record", "get", "service_account", "erp", "-o", "json")
+	wantContains(t, list, "erp", "127.0.0.0/8")
+	wantContains(t, details, "erp", "127.0.0.0/8")
+	if strings.Contains(list+details, first) || strings.Contains(list, "HASH") {
+		t.Errorf("the output reveals the token:\n%s%s", list, details)
 	}
-	mustRun(t, d, "user", "service-account", "disable", "erp")
+	mustRun(t, d, "record", "update", "service_account", "erp", "active=false")
 	checkAccess(false, "is disabled")
-	mustRun(t, d, "user", "service-account", "enable", "erp")
+	mustRun(t, d, "user", "service-account", "renew", "erp")
 	checkAccess(true, "Acme")
 	second := saveToken("user", "service-account", "rotate", "erp", "--grace", "0s")
 	checkAccess(true, "Acme")
 	must(t, os.WriteFile(file, []byte(first), 0o600))
 	checkAccess(false, "unknown bearer token")
 	must(t, os.WriteFile(file, []byte(second), 0o600))
-	mustRun(t, d, "user", "service-account", "remove", "erp", "--yes")
+	mustRun(t, d, "record", "delete", "service_account", "erp", "--yes")
 	checkAccess(false, "unknown bearer token")
 	if r := tradepost(t, d, "", "user", "service-account", "add", "erp", "--role", "erp", "--days", "9999"); r.code == cli.ExitOK || r.stdout != "" {
 		t.Errorf("service account with an excessive lifetime: exit %d, %s", r.code, r.stdout)

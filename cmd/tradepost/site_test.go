@@ -20,7 +20,7 @@ func TestSiteRemove_RefusedWhileInUse(t *testing.T) {
 	for _, step := range []struct{ use, remedy string }{
 		{"1 node", "node remove lisbon --yes"},
 		{"1 user", "user edit bo@example.com --site hq"},
-		{"1 service account", "user service-account remove erp --yes"},
+		{"1 service account", "record delete service_account erp --yes"},
 		{"1 allocation", "record delete allocation " + allocation[2] + " --yes"},
 	} {
 		if r := tradepost(t, d, "", "site", "remove", "lisbon", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, step.use) {

@@ -17,7 +17,7 @@ import (
 var siteReferences = []struct{ entity, noun, remedy string }{
 	{"node", "node", "`tradepost node remove`, or `tradepost operator raft remove-peer` for a master"},
 	{"user", "user", "`tradepost user edit EMAIL --site OTHER`"},
-	{"service_account", "service account", "`tradepost user service-account remove`"},
+	{"service_account", "service account", "`tradepost record delete service_account`"},
 	{"allocation", "allocation", "`tradepost record delete allocation ID`"},
 	{"credit_limit", "credit limit", "`tradepost record delete credit_limit ID`"},
 	{"letterhead", "letterhead", "`tradepost record delete letterhead ID`"},

@@ -165,6 +165,17 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 	TaxRate:         {list: "name rate is_default", create: "name rate is_default"},
 	PaymentTerm:     {list: "name days end_of_month is_default", create: "name days end_of_month is_default"},
 	Letterhead:      {list: "name site address tax_number email"},
+
+	Allocation:  {list: "site product granted returned reserved shipped free", create: "site product granted"},
+	CreditLimit: {list: "site account granted used free", create: "site account granted"},
+	Favorite:    {list: "entity record user"},
+	MassUpdate:  {list: "name entity status changed refused created_by created_at", create: "name entity"},
+	SavedView:   {list: "name entity created_by shared filter fields sort group", create: "name entity"},
+	SavedReport: {list: "name entity created_by shared group measure period filter", create: "name entity"},
+
+	crm.EntityRule:           {list: "name entity kind field expression active"},
+	crm.EntityServiceAccount: {list: "name roles site addresses until idle_days active started"},
+	crm.EntityBreakGlass:     {list: "user role site until approved_by unapproved reason ticket"},
 }
 
 func lineLayout(document string) builtinLayout {

@@ -124,10 +124,10 @@ func TestMirror_FollowsPermissions(t *testing.T) {
 	m.cli("role", "set", "bi", "contact", "--export", "none")
 	m.sync()
 	m.want(`SELECT count(*) FROM contact`, "0")
-	m.cli("user", "service-account", "disable", "bi")
+	m.cli("record", "update", "service_account", "bi", "active=false")
 	m.awaitError("is disabled")
 	m.want(`SELECT count(*) FROM account`, "0")
-	m.cli("user", "service-account", "enable", "bi")
+	m.cli("user", "service-account", "renew", "bi")
 	m.wantEqual(bi, "account")
 
 	if log := m.cli("audit", "query", "--dir", m.Dir, "-o", "json"); !strings.Contains(log, m.pg.Addr) || !strings.Contains(log, "mirror.copy") {

@@ -56,7 +56,7 @@ test("a custom object is usable at a branch immediately, and its rule is enforce
   await clickButton(master, "Save");
   await master.getByRole("switch", { name: "scrapped with a reason is active" }).waitFor();
 
-  await expect.poll(() => cluster.run("sydney", "schema", "rule", "list")).toContain("scrapped with a reason");
+  await expect.poll(() => cluster.run("sydney", "record", "list", "rule")).toContain("scrapped with a reason");
   const branch = await open("sydney");
   await branch.goto("/app/machine/new");
   await branch.getByRole("textbox", { name: "Name", exact: true }).fill("Press 7");

@@ -34,7 +34,8 @@ test("a user builds a report, drills down, saves it and adds it to a dashboard",
   await page.getByRole("button", { name: "Save", exact: true }).click();
   await page.waitForURL(/\/reports\/[0-9a-f-]{36}$/);
   await page.getByRole("heading", { level: 1, name: "How we stand" }).waitFor();
-  expect(await cluster.run("sydney", "report", "list", "-o", "json")).not.toContain("How we stand"); // the report is private to Ana, and the CLI runs as the operator
+  // The report is private to Ana, and the CLI runs as the operator.
+  await expect(cluster.run("sydney", "report", "run", "How we stand")).rejects.toThrow("no such saved report");
 
   const exportCsv = async () => {
     const file = page.waitForEvent("download");

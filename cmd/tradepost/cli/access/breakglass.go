@@ -19,11 +19,13 @@ that is granted at a branch is valid only at that branch. It can be ended at any
 never extended.
 
 Everything done with break-glass access is flagged in the audit log, and the access is
-submitted for review.`,
+submitted for review.
+
+To list the requests, run "tradepost record list break_glass --sort -until".`,
 	}
 	approve := breakGlassAction(c, "approve", "Approve another user's break-glass request")
 	end := breakGlassAction(c, "end", "End break-glass access early")
-	return cli.CommandGroup(group, breakGlassRequest(c), approve, end, breakGlassList(c))
+	return cli.CommandGroup(group, breakGlassRequest(c), approve, end)
 }
 
 func breakGlassRequest(c *cli.Env) *cobra.Command {
@@ -59,21 +61,4 @@ func breakGlassAction(c *cli.Env, verb, short string) *cobra.Command {
 		})
 	}
 	return cmd
-}
-
-func breakGlassList(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "List recent and pending break-glass requests", Args: cli.WantArgs(),
-		Example: `  tradepost role break-glass list`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := c.Client()
-			if err != nil {
-				return err
-			}
-			page, _, err := api.Records().Page(cmd.Context(), "break_glass", client.Query{Sort: "-until", Limit: 50})
-			if err != nil {
-				return err
-			}
-			columns := []string{"id", "user", "role", "site", "until", "approved_by", "unapproved", "reason", "ticket"}
-			return c.Print(cli.NewListing(page.Items), cli.RecordGrid(page.Items, columns).Render)
-		}}
 }

@@ -30,9 +30,11 @@ ERP system, its own API key. It is limited by its roles, its allowed IP addresse
 expiration date.
 
 Service accounts can be changed only on a master. Their API keys work on every node. See
-docs/api/service-accounts.md.`},
-		serviceAccountAdd(c), serviceAccountList(c), serviceAccountShow(c), serviceAccountRotate(c),
-		serviceAccountDisable(c), serviceAccountEnable(c), serviceAccountRemove(c))
+docs/api/service-accounts.md. To list, change, disable and delete them, use "tradepost record".`,
+		Example: `  tradepost record list service_account
+  tradepost record update service_account erp active=false
+  tradepost record delete service_account erp`,
+	}, serviceAccountAdd(c), serviceAccountRotate(c), serviceAccountRenew(c))
 }
 
 // An apiKeyOutput is the output of the commands that issue an API key. The key is shown only once.
@@ -103,19 +105,11 @@ Give the service account a dedicated role with only the permissions that it need
 	return cmd
 }
 
-var serviceAccountFields = []string{"name", "roles", "site", "addresses", "until", "idle_days", "active", "started"}
-
-func serviceAccountList(c *cli.Env) *cobra.Command {
-	cmd := cli.ListCommand(c, "service_account", "List service accounts", serviceAccountFields...)
-	cmd.Example = `  tradepost user service-account list`
-	return cmd
-}
-
 // findServiceAccount returns the service account with the given name.
 func findServiceAccount(ctx context.Context, cl *client.Client, name string) (api.Record, error) {
 	page, _, err := cl.Records().Page(ctx, "service_account", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
 	if err == nil && len(page.Items) == 0 {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such service account; run `tradepost user service-account list`"}
+		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such service account; run `tradepost record list service_account`"}
 	}
 	if err != nil {
 		return api.Record{}, err
@@ -139,20 +133,6 @@ func withServiceAccount(c *cli.Env, cmd *cobra.Command, run func(ctx context.Con
 		return run(cmd.Context(), cl, account)
 	}
 	return cmd
-}
-
-func serviceAccountShow(c *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "show", Short: "Show a service account", Example: `  tradepost user service-account show erp`}
-	return withServiceAccount(c, cmd, func(_ context.Context, _ *client.Client, account api.Record) error {
-		for _, secret := range []string{"token_hash", "old_token_hash"} {
-			delete(account.Fields, secret)
-		}
-		g := cli.NewGrid("field", "value")
-		for _, f := range serviceAccountFields {
-			g.Add(f, account.Text(f))
-		}
-		return c.Print(cli.NewDetail(account), g.Render)
-	})
 }
 
 func serviceAccountRotate(c *cli.Env) *cobra.Command {
@@ -181,21 +161,11 @@ the integration can switch without downtime. If the old key was leaked, pass --g
 	})
 }
 
-func serviceAccountDisable(c *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "disable", Short: "Disable a service account on all nodes", Example: `  tradepost user service-account disable erp`}
-	return withServiceAccount(c, cmd, func(ctx context.Context, cl *client.Client, account api.Record) error {
-		if _, err := cl.Records().Patch(ctx, "service_account", account.ID, account.ETag, api.Fields{"active": false}, 0); err != nil {
-			return err
-		}
-		return cli.PrintDone(c, "disabled service account", account.Text(field.Name))
-	})
-}
-
-func serviceAccountEnable(c *cli.Env) *cobra.Command {
+func serviceAccountRenew(c *cli.Env) *cobra.Command {
 	var days int
 	cmd := &cobra.Command{
-		Use: "enable", Short: "Enable a disabled, idle or expired service account",
-		Example: `  tradepost user service-account enable erp --days 30`,
+		Use: "renew", Short: "Extend a service account, and enable it if it is disabled, idle or expired",
+		Example: `  tradepost user service-account renew erp --days 30`,
 	}
 	daysHelp := fmt.Sprintf("days from now until the service account expires, at most %d", access.MaxServiceAccountDays)
 	cmd.Flags().IntVar(&days, "days", defaultServiceAccountDays, daysHelp)
@@ -205,19 +175,6 @@ func serviceAccountEnable(c *cli.Env) *cobra.Command {
 		if _, err := cl.Records().Patch(ctx, "service_account", account.ID, account.ETag, fields, 0); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "enabled service account", account.Text(field.Name))
-	})
-}
-
-func serviceAccountRemove(c *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "remove", Short: "Remove a service account permanently", Example: `  tradepost user service-account remove erp`}
-	return withServiceAccount(c, cmd, func(ctx context.Context, cl *client.Client, account api.Record) error {
-		if err := c.Confirm("remove the service account " + account.Text(field.Name)); err != nil {
-			return err
-		}
-		if _, err := cl.Records().Delete(ctx, "service_account", account.ID, account.ETag, 0); err != nil {
-			return err
-		}
-		return cli.PrintDone(c, "removed service account", account.Text(field.Name))
+		return cli.PrintDone(c, "renewed service account", account.Text(field.Name))
 	})
 }

@@ -19,9 +19,6 @@ import (
 )
 
 func campaignCommand(c *cli.Env) *cobra.Command {
-	list := cli.ListCommand(c, "campaign", "List campaigns", "name", "status", "template", "send_at", "last_error")
-	list.Example = "  tradepost channel campaign list"
-
 	var to string
 	sendTest := func(campaigns client.Campaigns, ctx context.Context, id string, w client.Wait) (client.EditResult, error) {
 		return campaigns.Test(ctx, id, to, w)
@@ -46,8 +43,9 @@ func campaignCommand(c *cli.Env) *cobra.Command {
 
 	return cli.CommandGroup(&cobra.Command{Use: "campaign", Short: "Send email to a segment of contacts or leads",
 		Long: "Send email to a segment of contacts or leads. CAMPAIGN is a name or an ID.\n" +
-			"Use `tradepost record` for the objects campaign, campaign_member and suppression."},
-		campaignCreate(c), list,
+			"Use `tradepost record` for the objects campaign, campaign_member and suppression.",
+		Example: "  tradepost record list campaign"},
+		campaignCreate(c),
 		campaignReport(c, "audience", "Count who would get a campaign, and why others would not", client.Campaigns.Audience, writeAudience),
 		test, send,
 		campaignEdit(c, "pause", "Pause a campaign", client.Campaigns.Pause),
@@ -125,7 +123,7 @@ func findCampaign(ctx context.Context, cl *client.Client, name string) (id strin
 	case err != nil:
 		return "", err
 	case len(page.Items) == 0:
-		return "", &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no campaign has this name; see `tradepost channel campaign list`"}
+		return "", &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no campaign has this name; see `tradepost record list campaign`"}
 	case len(page.Items) > 1:
 		return "", cli.UsageError(name, "several campaigns have this name; pass an ID")
 	}

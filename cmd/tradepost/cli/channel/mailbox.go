@@ -40,15 +40,18 @@ func mailboxCommand(c *cli.Env) *cobra.Command {
 		return cli.PrintDone(c, "removed", "mailbox "+args[0])
 	})
 	resync := mailboxAction(c, "resync", "Read a mailbox again from its start", client.Mailboxes.Resync)
-	accept := heldAction(c, "accept", "accepted", "Store a held email, and open its case", client.Mailboxes.Accept)
-	dismiss := heldAction(c, "dismiss", "dismissed", "Mark a held email as needing no action", client.Mailboxes.Dismiss)
 	group := &cobra.Command{
 		Use:   "mailbox",
 		Short: "Connect IMAP mailboxes",
 		Long: `Connect IMAP mailboxes. At a branch, you can add, update and remove only your own. To sign in with
-Google or Microsoft instead of a password, use the Mailboxes page of the web app.`,
+Google or Microsoft instead of a password, use the Mailboxes page of the web app.
+
+Email that was not stored or opened no case is a held_email record. Set its status to accepted
+to store it, or to dismissed.`,
+		Example: `  tradepost record list held_email --filter 'status == "held"' --sort -at
+  tradepost record update held_email 5f0c1b9e-7a42-8d13-9c6e-2b8f4a7d0e31 status=accepted`,
 	}
-	return cli.CommandGroup(group, mailboxAdd(c), list, mailboxUpdate(c), resync, remove, heldList(c), accept, dismiss, mailboxRegister(c))
+	return cli.CommandGroup(group, mailboxAdd(c), list, mailboxUpdate(c), resync, remove, mailboxRegister(c))
 }
 
 func addressCommand(use, short string) *cobra.Command {

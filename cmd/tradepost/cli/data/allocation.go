@@ -12,62 +12,16 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
-	"github.com/tradepost-crm/tradepost/crm/field"
-	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 func allocationCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{Use: "allocation", Short: "Manage the stock and credit allocated to sites",
 		Long: `Manage allocations: the product stock and customer credit that each site can reserve
 without approval. Allocations can be changed only on a master. See
-docs/user-guide/sales.md.`}, allocationList(c), allocationSet(c), allocationCredit(c), allocationTransfer(c))
-}
-
-func allocationList(c *cli.Env) *cobra.Command {
-	var site string
-	cmd := &cobra.Command{
-		Use:     "list",
-		Short:   "List allocations and the amounts available",
-		Args:    cli.WantArgs(),
-		Example: `  tradepost sales allocation list --site lisbon`,
-	}
-	cmd.Flags().StringVar(&site, "site", "", "filter by site")
-	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cl, err := c.Client()
-		if err != nil {
-			return err
-		}
-		q := client.Query{Sort: "site", ReadOptions: client.ReadOptions{}}
-		if c.Format == cli.FormatTable {
-			q.Expand = []string{"*"}
-		}
-		if site != "" {
-			q.Filter = "site == " + query.Literal(crm.TextValue(site))
-		}
-		var items []api.Record
-		g := cli.NewGrid("site", "item", "allocated", "returned", "reserved", "shipped", "available")
-		for _, entity := range []string{"allocation", "credit_limit"} {
-			for record, err := range cl.Records().List(cmd.Context(), entity, q) {
-				if err != nil {
-					return err
-				}
-				items = append(items, record)
-				if entity == "allocation" {
-					g.Add(record.Text(field.Site), record.Text(field.Product), record.Text(field.Granted), record.Text(field.Returned),
-						record.Text(field.Reserved), record.Text(field.Shipped), record.Text(field.Free))
-					continue
-				}
-				item := "shared credit"
-				if account := record.Text(field.Account); account != "" {
-					item = "credit for " + account
-				}
-				g.Add(record.Text(field.Site), item, record.Text(field.Granted), "", record.Text(field.Used), "", record.Text(field.Free))
-			}
-		}
-		return c.Print(cli.NewListing(items), g.Render)
-	}
-	return cmd
+docs/user-guide/sales.md.`,
+		Example: `  tradepost record list allocation --filter 'site == "lisbon"'
+  tradepost record list credit_limit`,
+	}, allocationSet(c), allocationCredit(c), allocationTransfer(c))
 }
 
 func allocationSet(c *cli.Env) *cobra.Command {
@@ -155,7 +109,7 @@ func allocationTransfer(c *cli.Env) *cobra.Command {
 			increase := addToGrantedOp("allocation", derive.AllocationID(args[1], product), args[3])
 			m := api.MutationRequest{Intent: "allocation.transfer", Ops: []crm.OpJSON{decrease, increase}}
 			if _, _, err := cl.Records().Get(ctx, "allocation", m.Ops[0].Record, client.ReadOptions{}); crm.CodeOf(err) == crm.CodeNotFound {
-				message := "the site has no allocation of " + args[2] + " to transfer; run `tradepost sales allocation list`"
+				message := "the site has no allocation of " + args[2] + " to transfer; run `tradepost record list allocation`"
 				return client.EditResult{}, &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: message}
 			}
 			if _, _, err := cl.Records().Get(ctx, "allocation", m.Ops[1].Record, client.ReadOptions{}); crm.CodeOf(err) == crm.CodeNotFound {

@@ -11,8 +11,7 @@ import (
 // Commands returns the top-level commands of this package.
 func Commands(c *cli.Env) []*cobra.Command {
 	record := recordCommand(c)
-	record.AddCommand(massCommand(c), tagCommand(c), favoriteCommand(c), viewCommand(c), customerCommand(c),
-		searchCommand(c), fileCommand(c), duplicateCommand(c))
+	record.AddCommand(massCommand(c), customerCommand(c), searchCommand(c), fileCommand(c), duplicateCommand(c))
 	sales := cli.CommandGroup(&cobra.Command{Use: "sales", Short: "Manage leads, quotes, orders, invoices and allocations"},
 		leadCommand(c), quoteCommand(c), orderCommand(c), invoiceCommand(c), allocationCommand(c))
 	schema := cli.CommandGroup(&cobra.Command{Use: "schema", Short: "Manage entities, fields and rules",

@@ -22,7 +22,7 @@ type historyOutput struct {
 
 func recordHistory(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:               "history ENTITY ID",
+		Use:               "history ENTITY ID|NAME",
 		Short:             "Show the change history of a record",
 		Args:              cli.WantArgs("ENTITY", "ID"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
@@ -37,7 +37,11 @@ received, and reports when its history starts.`,
 			if err != nil {
 				return err
 			}
-			h, err := api.Records().History(cmd.Context(), args[0], args[1])
+			id, err := findRecord(cmd.Context(), api, args[0], args[1])
+			if err != nil {
+				return err
+			}
+			h, err := api.Records().History(cmd.Context(), args[0], id)
 			if err != nil {
 				return err
 			}

@@ -15,7 +15,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 func massCommand(c *cli.Env) *cobra.Command {
@@ -26,8 +25,10 @@ offline, and can be undone later on the same node or another one. If it cannot, 
 the cancellation of orders, the command says so before it asks for confirmation.
 
 The node runs the change as a job. Press Ctrl-C to stop it, and run "tradepost job retry"
-to continue. The exit code is 1 if any record fails.`,
-	}, massVerbCommand(c, "patch"), massVerbCommand(c, "delete"), massVerbCommand(c, "restore"), massList(c))
+to continue. The exit code is 1 if any record fails.
+
+To find an earlier one for "tradepost undo", run "tradepost record list mass_update".`,
+	}, massVerbCommand(c, "patch"), massVerbCommand(c, "delete"), massVerbCommand(c, "restore"))
 }
 
 // massCommandTemplates holds the usage, help and argument check for each kind of mass update.
@@ -237,16 +238,4 @@ func (output massPreviewOutput) writeUndo(w io.Writer) {
 		g.Render(w)
 	}
 	writeSkipped(w, output.Skipped)
-}
-
-func massList(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use: "list", Short: "List the mass updates on this node, newest first", Args: cli.WantArgs(),
-		Example: `  tradepost record mass list`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			q := client.Query{Sort: "-created_at", Limit: query.DefaultLimit}
-			q.Fields = []string{"created_at", "created_by", "entity", "name", "status", "changed", "refused"}
-			return listRecords(cmd.Context(), c, "mass_update", q, query.DefaultLimit)
-		},
-	}
 }

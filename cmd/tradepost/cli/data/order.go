@@ -11,59 +11,21 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
-	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 func orderCommand(c *cli.Env) *cobra.Command {
-	group := &cobra.Command{Use: "order", Short: "Manage order shipping, invoicing and approval"}
-	return cli.CommandGroup(group, orderShip(c), orderInvoice(c), orderListPending(c),
+	group := &cobra.Command{Use: "order", Short: "Manage order shipping, invoicing and approval",
+		Example: `  tradepost record list order --filter 'approval == "waiting" && status != "cancelled"' --fields number,site,shortfall
+  tradepost sales order approve ORD-LISBON-000042`}
+	return cli.CommandGroup(group, orderShip(c), orderInvoice(c),
 		orderApprovalCommand(c, "approve", "approved", "Approve an order that exceeds its site's allocation",
 			`Approve an order that exceeds its site's stock allocation or credit limit. If there is not
-enough stock, approving it leaves too little to fill another order. Check "tradepost sales
-allocation list" first.`),
+enough stock, approving it leaves too little to fill another order. Check "tradepost record
+list allocation" first.`),
 		orderApprovalCommand(c, "reject", "refused", "Reject an order that exceeds its site's allocation",
 			`Reject the part of an order that exceeds its site's allocation. The order is unchanged and
 keeps what is already reserved for it. The salesperson sees the reason and can reduce,
 change or cancel the order.`))
-}
-
-func orderListPending(c *cli.Env) *cobra.Command {
-	var site string
-	var detailed bool
-	cmd := &cobra.Command{
-		Use: "list-pending", Short: "List orders that are pending approval or were rejected", Args: cli.WantArgs(),
-		Example: `  tradepost sales order list-pending
-  tradepost sales order list-pending --site lisbon`,
-	}
-	cmd.Flags().StringVar(&site, "site", "", "filter by site")
-	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with 2 if any orders are listed")
-	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cl, err := c.Client()
-		if err != nil {
-			return err
-		}
-		q := client.Query{Filter: `approval in ["waiting", "refused"] && status != "cancelled"`, Sort: "order_date"}
-		if site != "" {
-			q.Filter += " && site == " + query.Literal(crm.TextValue(site))
-		}
-		if c.Format == cli.FormatTable {
-			q.Expand = []string{"*"}
-		}
-		var items []api.Record
-		for record, err := range cl.Records().List(cmd.Context(), "order", q) {
-			if err != nil {
-				return err
-			}
-			items = append(items, record)
-		}
-		columns := []string{"number", "site", "account", "approval", "shortfall", "approval_reason", "id"}
-		if err := c.Print(cli.NewListing(items), cli.RecordGrid(items, columns).Render); err != nil {
-			return err
-		}
-		return cli.NeedsReviewIf(detailed && len(items) > 0)
-	}
-	return cmd
 }
 
 // orderApprovalCommand returns the approve or reject command. approval is the value that it stores in the

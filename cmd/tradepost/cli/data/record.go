@@ -1,10 +1,12 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,13 +16,46 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 func recordCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "record", Short: "Manage records of any entity"}, recordList(c), recordGet(c), recordCreate(c), recordUpdate(c),
-		recordDelete(c), recordRestore(c), recordListDeleted(c), recordHistory(c), recordEvents(c), recordReveal(c))
+	group := &cobra.Command{
+		Use: "record", Short: "Manage and search records of any entity, with their files and duplicates",
+		Long: `Manage records of any entity. Besides accounts, orders and the like, these include
+saved_view, saved_report, favorite, campaign, held_email, rule and service_account. Run
+"tradepost schema entity show ENTITY" to list the fields.
+
+The commands get, update, delete and history take a record's ID, or its name or document
+number if only one record has it.`,
+		Example: `  tradepost record create saved_view name="Closing soon" entity=opportunity filter='probability >= 50'
+  tradepost record update saved_view "Closing soon" sort=close_date shared=true
+  tradepost record delete saved_view "Closing soon"`,
+	}
+	return cli.CommandGroup(group, recordList(c), recordGet(c), recordCreate(c), recordUpdate(c), recordDelete(c),
+		recordRestore(c), recordListDeleted(c), recordHistory(c), recordEvents(c), recordReveal(c))
+}
+
+// findRecord returns the ID of the record that has ref as its ID or title. It fails if several have the title.
+func findRecord(ctx context.Context, cl *client.Client, entity, ref string) (string, error) {
+	if _, err := crm.ParseRecordID(ref); err == nil {
+		return ref, nil
+	}
+	_, e, err := fetchEntity(ctx, cl, entity)
+	if err != nil {
+		return "", err
+	}
+	name := field.Number
+	if f := e.Field(name); f == nil || !f.Unique {
+		name = strings.Join(e.Title, " ")
+	}
+	if f := e.Field(name); f == nil || f.Kind != crm.Text && f.Kind != crm.Email {
+		return "", cli.UsageError(ref, "not a record ID; run `tradepost record list %s` to find it", entity)
+	}
+	record, err := cl.Records().Lookup(ctx, entity, name, ref)
+	return record.ID, err
 }
 
 // fetchEntity returns the node's current schema and the named entity in it.
@@ -37,7 +72,7 @@ func fetchEntity(ctx context.Context, api *client.Client, name string) (*crm.Sch
 
 func recordList(c *cli.Env) *cobra.Command {
 	var q client.Query
-	var all bool
+	var all, detailed bool
 	cmd := &cobra.Command{
 		Use: "list ENTITY", Short: "List records", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost record list account --filter 'billing_address.country == "Norway"' --sort name
@@ -50,6 +85,7 @@ func recordList(c *cli.Env) *cobra.Command {
 	f.StringVar(&q.Sort, "sort", "", "fields to sort by; prefix a field with - for descending order")
 	f.IntVar(&q.Limit, "limit", query.DefaultLimit, "maximum number of records to show")
 	f.BoolVar(&all, "all", false, "show all records, ignoring --limit")
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "any record matches")
 	f.StringSliceVar(&q.Fields, "fields", nil, "fields to show")
 	c.CompleteFlagFromNode(cmd, "fields", cli.CompleteFieldNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -75,13 +111,13 @@ func recordList(c *cli.Env) *cobra.Command {
 			}
 			q.Fields = strings.FieldsFunc(v.Fields, func(r rune) bool { return r == ',' || r == ' ' })
 		}
-		return listRecords(cmd.Context(), c, args[0], q, limit)
+		return listRecords(cmd.Context(), c, args[0], q, limit, detailed)
 	}
 	return cmd
 }
 
 // listRecords prints up to limit records that match q. A limit of 0 prints all of them.
-func listRecords(ctx context.Context, c *cli.Env, entity string, q client.Query, limit int) error {
+func listRecords(ctx context.Context, c *cli.Env, entity string, q client.Query, limit int, detailedExit bool) error {
 	cl, err := c.Client()
 	if err != nil {
 		return err
@@ -103,37 +139,16 @@ func listRecords(ctx context.Context, c *cli.Env, entity string, q client.Query,
 		if err != nil {
 			return err
 		}
-		columns = defaultColumns(e, items)
+		columns = defaultColumns(e)
 	}
-	return c.Print(cli.NewListing(items), cli.RecordGrid(items, append([]string{"id"}, columns...)).Render)
+	g := cli.RecordGrid(items, append([]string{"id"}, columns...))
+	return cmp.Or(c.Print(cli.NewListing(items), g.Render), cli.NeedsReviewIf(detailedExit && len(items) > 0))
 }
 
-// maxDefaultColumns limits the number of field columns when --fields is not set.
-const maxDefaultColumns = 6
-
-// defaultColumns returns the entity's title fields, followed by the first fields that have a value in any
-// of the items.
-func defaultColumns(e *crm.Entity, items []api.Record) []string {
-	var out []string
-	skip := map[string]bool{"external_id": true, "description": true, "definition": true}
-	add := func(name string) {
-		if !skip[name] && len(out) < maxDefaultColumns {
-			skip[name] = true
-			out = append(out, name)
-		}
-	}
-	for _, name := range e.Title {
-		add(name)
-	}
-	for _, f := range e.ActiveFields() {
-		for i := range items {
-			if items[i].Text(f.Name) != "" {
-				add(f.Name)
-				break
-			}
-		}
-	}
-	return out
+// defaultColumns returns the entity's title fields, followed by the other columns of its list in the web app.
+func defaultColumns(e *crm.Entity) []string {
+	list := crm.LayoutOf(e, catalog.DefaultLayout(e.ID)).List
+	return slices.Concat(e.Title, slices.DeleteFunc(list, func(name string) bool { return slices.Contains(e.Title, name) }))
 }
 
 // recordOutput is the output of "record get".
@@ -146,7 +161,7 @@ type recordOutput struct {
 func recordGet(c *cli.Env) *cobra.Command {
 	var fields []string
 	cmd := &cobra.Command{
-		Use:               "get ENTITY ID",
+		Use:               "get ENTITY ID|NAME",
 		Short:             "Show a record, its version and its open review items",
 		Args:              cli.WantArgs("ENTITY", "ID"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
@@ -164,7 +179,11 @@ func recordGet(c *cli.Env) *cobra.Command {
 		if c.Format == cli.FormatTable {
 			options.Expand = []string{"*"}
 		}
-		record, _, err := api.Records().Get(ctx, args[0], args[1], options)
+		id, err := findRecord(ctx, api, args[0], args[1])
+		if err != nil {
+			return err
+		}
+		record, _, err := api.Records().Get(ctx, args[0], id, options)
 		if err != nil {
 			return err
 		}
@@ -184,6 +203,7 @@ func recordGet(c *cli.Env) *cobra.Command {
 
 func (output recordOutput) write(w io.Writer, e *crm.Entity) {
 	g := cli.NewGrid("field", "value")
+	g.NoTruncate = true
 	g.Add("id", output.Record.ID)
 	g.Add("version", output.Record.ETag)
 	for _, f := range e.Fields {
@@ -241,7 +261,7 @@ func recordUpdate(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var baseVersion string
 	cmd := &cobra.Command{
-		Use:               "update ENTITY ID [FIELD=VALUE...]",
+		Use:               "update ENTITY ID|NAME [FIELD=VALUE...]",
 		Short:             "Update fields of a record",
 		Args:              cli.WantArgs("ENTITY", "ID", "[FIELD=VALUE...]"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldAssignments(1)),
@@ -257,7 +277,11 @@ concurrent edits, and defaults to the current version on this node.`,
 	cmd.Flags().StringVar(&baseVersion, "base-version", "", "record version that the edit is based on")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			record, _, err := api.Records().Get(ctx, args[0], args[1], client.ReadOptions{})
+			id, err := findRecord(ctx, api, args[0], args[1])
+			if err != nil {
+				return client.EditResult{}, err
+			}
+			record, _, err := api.Records().Get(ctx, args[0], id, client.ReadOptions{})
 			if err != nil {
 				return client.EditResult{}, err
 			}
@@ -273,7 +297,7 @@ concurrent edits, and defaults to the current version on this node.`,
 					return client.EditResult{}, err
 				}
 			}
-			result, err := api.Records().Patch(ctx, args[0], args[1], baseVersion, fields, w)
+			result, err := api.Records().Patch(ctx, args[0], id, baseVersion, fields, w)
 			noteWinOffer(ctx, c, api, result.Item)
 			return result, err
 		})
@@ -285,7 +309,7 @@ func recordDelete(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var baseVersion string
 	cmd := &cobra.Command{
-		Use:               "delete ENTITY ID",
+		Use:               "delete ENTITY ID|NAME",
 		Short:             "Delete a record and its child records",
 		Args:              cli.WantArgs("ENTITY", "ID"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
@@ -298,12 +322,16 @@ func recordDelete(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		cli.NoteRecordDependents(cmd.Context(), c, cl, args[0], args[1])
+		id, err := findRecord(cmd.Context(), cl, args[0], args[1])
+		if err != nil {
+			return err
+		}
+		cli.NoteRecordDependents(cmd.Context(), c, cl, args[0], id)
 		if err := c.Confirm("delete the " + args[0] + " " + args[1]); err != nil {
 			return err
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			return api.Records().Delete(ctx, args[0], args[1], baseVersion, w)
+			return api.Records().Delete(ctx, args[0], id, baseVersion, w)
 		})
 	}
 	return cmd
@@ -313,7 +341,7 @@ func recordRestore(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
 		Use:               "restore ENTITY ID",
-		Short:             "Restore a deleted record",
+		Short:             "Restore a deleted or merged record",
 		Args:              cli.WantArgs("ENTITY", "ID"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example:           `  tradepost record restore account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
@@ -407,4 +435,20 @@ func lookUpRecord(ctx context.Context, api *client.Client, entity, field, value 
 		return crm.RecordID{}, err
 	}
 	return crm.ParseRecordID(rec.ID)
+}
+
+// findView returns the saved view with the given name or ID.
+func findView(ctx context.Context, cl *client.Client, entity, name string) (api.View, error) {
+	views, err := cl.Views().List(ctx, entity)
+	var names []string
+	for _, v := range views {
+		if v.ID == name || crm.FoldText(v.Name) == crm.FoldText(name) {
+			return v, nil
+		}
+		names = append(names, v.Name)
+	}
+	if err == nil {
+		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such saved view for " + entity + query.Suggest(name, names)}
+	}
+	return api.View{}, err
 }

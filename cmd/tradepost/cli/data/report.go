@@ -26,7 +26,7 @@ func reportCommand(c *cli.Env) *cobra.Command {
 	var reportQuery api.ReportQuery
 	cmd := &cobra.Command{
 		Use:               "report ENTITY",
-		Short:             "Run and manage reports",
+		Short:             "Group and aggregate records, or run a saved report",
 		Args:              cli.WantArgs("ENTITY"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Annotations:       map[string]string{cli.RunnableGroupAnnotation: ""},
@@ -57,7 +57,9 @@ Use -o json or -o yaml for exact numbers.
 
 Amounts in different currencies are reported separately. With --currency, each amount is
 converted at the exchange rate on the date of its order, invoice or other record. See
-docs/user-guide/sales.md.`,
+docs/user-guide/sales.md.
+
+To save a report, see "tradepost report run --help".`,
 		Example: `  tradepost report opportunity --group stage --measure 'count, sum(amount)'
   tradepost report order_line --measure 'sum(quantity*unit_price*(1-discount/100)) as revenue'
   tradepost report invoice --group invoice_date:month,account.name --measure 'sum(total)' --currency EUR
@@ -76,7 +78,7 @@ docs/user-guide/sales.md.`,
 		reportQuery.Entity, reportQuery.Titles = args[0], c.Format == cli.FormatTable
 		return showReport(cmd.Context(), c, cl, reportQuery)
 	}
-	cmd.AddCommand(reportList(c), reportSave(c), reportRun(c), reportRemove(c))
+	cmd.AddCommand(reportRun(c))
 	return cmd
 }
 

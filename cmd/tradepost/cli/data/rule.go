@@ -21,8 +21,12 @@ func ruleCommand(c *cli.Env) *cobra.Command {
 		Long: `Manage business rules: validations, required fields, defaults and computed fields. See
 docs/administration/rules.md for the syntax.
 
-Rules can be changed only on a master. They replicate to every branch.`},
-		ruleAdd(c), ruleList(c), ruleShow(c), ruleEdit(c), ruleTest(c), ruleApply(c), ruleRemove(c))
+Rules can be changed only on a master. They replicate to every branch. To list, change
+and delete them, use "tradepost record".`,
+		Example: `  tradepost record list rule
+  tradepost record update rule "won with amount" active=false
+  tradepost record delete rule "won with amount"`},
+		ruleAdd(c), ruleTest(c), ruleApply(c))
 }
 
 // ruleFlags holds the flags that set the fields of a rule record.
@@ -74,35 +78,6 @@ func ruleAdd(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func ruleList(c *cli.Env) *cobra.Command {
-	var entity string
-	cmd := &cobra.Command{
-		Use: "list", Short: "List rules", Args: cli.WantArgs(),
-		Example: `  tradepost schema rule list --entity opportunity`,
-	}
-	cmd.Flags().StringVar(&entity, "entity", "", "filter by entity")
-	c.CompleteFlagFromNode(cmd, "entity", cli.CompleteEntityNames)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cl, err := c.Client()
-		if err != nil {
-			return err
-		}
-		q := client.Query{Sort: "entity,name"}
-		if entity != "" {
-			q.Filter = "entity == " + query.Literal(crm.TextValue(entity))
-		}
-		var items []api.Record
-		for record, err := range cl.Records().List(cmd.Context(), "rule", q) {
-			if err != nil {
-				return err
-			}
-			items = append(items, record)
-		}
-		return c.Print(cli.NewListing(items), cli.RecordGrid(items, []string{"name", "entity", "kind", "field", "expression", "active"}).Render)
-	}
-	return cmd
-}
-
 // findRule returns the rule with the given name.
 func findRule(ctx context.Context, cl *client.Client, name string) (api.Record, error) {
 	page, _, err := cl.Records().Page(ctx, "rule", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
@@ -110,88 +85,9 @@ func findRule(ctx context.Context, cl *client.Client, name string) (api.Record, 
 		return api.Record{}, err
 	}
 	if len(page.Items) == 0 {
-		return api.Record{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such rule; run `tradepost schema rule list`"}
+		return api.Record{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such rule; run `tradepost record list rule`"}
 	}
 	return page.Items[0], nil
-}
-
-func ruleShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:               "show NAME",
-		Short:             "Show a rule",
-		Args:              cli.WantArgs("NAME"),
-		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("rule", "name")),
-		Example:           `  tradepost schema rule show "won with amount"`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := c.Client()
-			if err != nil {
-				return err
-			}
-			record, err := findRule(cmd.Context(), api, args[0])
-			if err != nil {
-				return err
-			}
-			return c.Print(cli.NewDetail(record), func(w io.Writer) {
-				for _, f := range []string{"name", "entity", "kind", "field", "expression", "message", "active", "updated_at", "updated_by"} {
-					if text := record.Text(f); text != "" {
-						fmt.Fprintf(w, "%-11s %s\n", f, cli.Cell(text))
-					}
-				}
-			})
-		},
-	}
-}
-
-func ruleEdit(c *cli.Env) *cobra.Command {
-	var rule ruleFlags
-	var wait cli.WaitFlag
-	var active bool
-	cmd := &cobra.Command{
-		Use:               "edit NAME",
-		Short:             "Edit or deactivate a rule",
-		Args:              cli.WantArgs("NAME"),
-		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("rule", "name")),
-		Example:           `  tradepost schema rule edit "won with amount" --active=false`,
-	}
-	rule.register(c, cmd)
-	cmd.Flags().BoolVar(&active, "active", true, "whether the rule is enforced")
-	wait.Register(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		fields := rule.changedFields(cmd)
-		if cmd.Flags().Changed("active") {
-			fields["active"] = active
-		}
-		if len(fields) == 0 {
-			return cli.UsageError("rule edit", "nothing to change; pass a flag such as --expression or --active=false")
-		}
-		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			record, err := findRule(ctx, api, args[0])
-			if err != nil {
-				return client.EditResult{}, err
-			}
-			return api.Records().Patch(ctx, "rule", record.ID, record.ETag, fields, w)
-		})
-	}
-	return cmd
-}
-
-func ruleRemove(c *cli.Env) *cobra.Command {
-	var wait cli.WaitFlag
-	cmd := &cobra.Command{
-		Use: "remove NAME", Short: "Remove a rule", Args: cli.WantArgs("NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("rule", "name")),
-		Example: `  tradepost schema rule remove "won with amount"`,
-	}
-	wait.Register(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			record, err := findRule(ctx, api, args[0])
-			if err != nil {
-				return client.EditResult{}, err
-			}
-			return api.Records().Delete(ctx, "rule", record.ID, record.ETag, w)
-		})
-	}
-	return cmd
 }
 
 func ruleTest(c *cli.Env) *cobra.Command {
