@@ -21,7 +21,7 @@ func findFeature(rd *store.Reader, plugin, kind, name string, e *crm.Entity) (*i
 		return nil, &crm.Error{Code: crm.CodeNotFound, Item: plugin, Message: "the plug-in is disabled; ask an administrator to enable it"}
 	case !p.hasFeature(kind, name, e):
 		message := "the plug-in " + plugin + " has no such " + kind + " for " + e.Name +
-			"; run `tradepost plugin show " + plugin + "`"
+			"; run `tradepost plugin list " + plugin + "`"
 		return nil, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(name), Message: message}
 	}
 	return p, nil

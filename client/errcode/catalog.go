@@ -61,7 +61,7 @@ var Catalog = []Group{
 		{"not_converged", 422, ExitFailed, "The model could not be fitted to this data.",
 			"Use more data or fewer inputs, and check for extreme values."},
 		{"model_not_fitted", 409, ExitFailed, "The model has no parameters yet.",
-			"Check its status with `tradepost analyze model show`."},
+			"Check its status with `tradepost analyze model list`."},
 	}},
 	{"Records", []Info{
 		{"required", 422, ExitFailed, "A required field is empty.",

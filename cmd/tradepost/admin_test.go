@@ -78,7 +78,7 @@ func TestAdminCommands(t *testing.T) {
 		wantOutput(t, d, "rename account button 2 disabled", "workflow", "apply", definition("Cork"), "--disabled")
 		wantOutput(t, d, "name: Bolt", "workflow", "export", "rename", "--version", "1")
 		wantOutput(t, d, "2 enabled", "workflow", "enable", "rename")
-		if got := mustRun(t, d, "workflow", "versions", "rename"); strings.Count(got, "admin") != 2 {
+		if got := mustRun(t, d, "workflow", "list", "rename"); strings.Count(got, "admin") != 2 {
 			t.Errorf("got %q, want two versions by admin", got)
 		}
 		mustRun(t, d, "workflow", "remove", "rename", "--yes")

@@ -7,7 +7,7 @@ func TestCampaignCreate_EmptyPurposeNeedsNoConsent(t *testing.T) {
 	d := newTestNode(t)
 	createRecord(t, d, "contact", "last_name=Reis", "email=reis@example.com")
 	mustRun(t, d, "channel", "campaign", "create", "News")
-	wantContains(t, mustRun(t, d, "channel", "campaign", "audience", "News"), "recipients: 0")
+	wantContains(t, mustRun(t, d, "channel", "campaign", "show", "News"), "recipients: 0")
 	mustRun(t, d, "channel", "campaign", "create", "Notice", "--purpose", "")
-	wantContains(t, mustRun(t, d, "channel", "campaign", "audience", "Notice"), "recipients: 1")
+	wantContains(t, mustRun(t, d, "channel", "campaign", "show", "Notice"), "recipients: 1")
 }

@@ -12,12 +12,12 @@ func TestModel_SaveReportsAFailedFit(t *testing.T) {
 	}
 	t.Parallel()
 	d, _ := startSingleMaster(t)
-	r := tradepost(t, d, "", "analyze", "model", "save", "leads", "score", "entity=lead")
+	r := tradepost(t, d, "", "analyze", "model", "fit", "leads", "score", "entity=lead")
 	if r.code != cli.ExitFailed {
 		t.Errorf("got exit code %d, want %d", r.code, cli.ExitFailed)
 	}
 	wantContains(t, r.stderr, "at least 20 records with the outcome")
 	wantContains(t, mustRun(t, d, "analyze", "model", "list"), "fit failed")
-	wantContains(t, mustRun(t, d, "analyze", "model", "show", "leads", "-o", "json"), `"schema_version": 1`)
+	wantContains(t, mustRun(t, d, "analyze", "model", "list", "leads", "-o", "json"), `"schema_version": 1`)
 	wantContains(t, mustRun(t, d, "analyze", "model", "remove", "leads", "--yes"), "removed")
 }

@@ -47,12 +47,12 @@ func TestRoleLifecycle(t *testing.T) {
 
 	person := strings.Fields(mustRun(t, d, "record", "create", "contact", "last_name=Costa", "account="+acme))[1]
 	customer := filepath.Join(t.TempDir(), "customer.token")
-	must(t, os.WriteFile(customer, []byte(mustRun(t, d, "record", "customer", "token", person)), 0o600))
+	must(t, os.WriteFile(customer, []byte(mustRun(t, d, "user", "token", person)), 0o600))
 	r := tradepost(t, d, "", "record", "list", "account", "--token-file", customer)
 	if r.code != cli.ExitOK || !strings.Contains(r.stdout, "Acme") || strings.Contains(r.stdout, "5000") {
 		t.Errorf("list accounts with a customer token: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
-	mustRun(t, d, "record", "customer", "token", person, "--revoke")
+	mustRun(t, d, "user", "revoke", person)
 
 	wantContains(t, tradepost(t, d, "", "role", "set", "interns", "account", "--hide", "").stderr, "no longer hidden: annual_revenue")
 	if r := runAsAna("record", "list", "account", "--filter", "annual_revenue > 1"); r.code != cli.ExitOK {

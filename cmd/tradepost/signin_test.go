@@ -34,7 +34,7 @@ func TestSignInLifecycle(t *testing.T) {
 		t.Fatalf("link %q contains no invitation", link)
 	}
 	signIn(t, d, `{"invitation":"`+invitation+`","password":"gravel umbrella sonata"}`)
-	wantContains(t, mustRun(t, d, "user", "session", "list"), "ana@example.com", "invitation", "127.0.0.1")
+	wantContains(t, mustRun(t, d, "user", "sessions"), "ana@example.com", "invitation", "127.0.0.1")
 
 	r := tradepost(t, d, "ladder quartz violin\n", "user", "password", "ana@example.com")
 	if r.code != cli.ExitOK || !strings.Contains(r.stderr, "tokens were revoked") {
@@ -61,11 +61,11 @@ func TestSignInLifecycle(t *testing.T) {
 	}
 
 	signIn(t, d, `{"email":"ana@example.com","password":"marble cactus piano"}`)
-	id := strings.Fields(strings.Split(mustRun(t, d, "user", "session", "list", "ana@example.com"), "\n")[1])[0]
-	mustRun(t, d, "user", "session", "revoke", id)
+	id := strings.Fields(strings.Split(mustRun(t, d, "user", "sessions", "ana@example.com"), "\n")[1])[0]
+	mustRun(t, d, "user", "revoke", id)
 	signIn(t, d, `{"email":"ana@example.com","password":"marble cactus piano"}`)
 	mustRun(t, d, "user", "signout", "ana@example.com")
-	if out := mustRun(t, d, "user", "session", "list"); strings.Contains(out, "ana@example.com") {
+	if out := mustRun(t, d, "user", "sessions"); strings.Contains(out, "ana@example.com") {
 		t.Errorf("session is still listed after sign-out:\n%s", out)
 	}
 }

@@ -58,7 +58,7 @@ func TestEmptyArgumentIsUsageError(t *testing.T) {
 		"TOKEN-ID": {"token", "revoke", ""},
 		"ID":       {"record", "get", "account", ""},
 		"PERSON":   {"privacy", "export", "contact:1", ""},
-		"EMAIL":    {"user", "session", "list", ""},
+		"EMAIL":    {"user", "sessions", ""},
 	} {
 		if r := tradepost(t, nil, "", args...); r.code != cli.ExitUsage || !strings.Contains(r.stderr, name+": must not be empty") {
 			t.Errorf("%q: exit code %d, %s", args, r.code, r.stderr)
@@ -175,14 +175,14 @@ func TestEveryListHasJSON(t *testing.T) {
 		"record file list":      {"account", account},
 		"channel email show":    {email.Record.ID},
 	}
-	readCommands := []string{"list", "show", "get", "status", "check", "version", "report", "search", "list-peers"}
+	readCommands := []string{"list", "show", "get", "status", "check", "version", "report", "search", "sessions", "list-peers"}
 	count := 0
 	walkCommands(commandTree(), func(cmd *cobra.Command) {
 		path := strings.TrimPrefix(cmd.CommandPath(), "tradepost ")
 		if cmd.HasSubCommands() || !slices.Contains(readCommands, cmd.Name()) || path == "record file get" { // file get prints the file's contents
 			return
 		}
-		if slices.Contains(masterOnlyCommands, path) || path == "plugin show" || path == "analyze model show" { // only a master can create these
+		if slices.Contains(masterOnlyCommands, path) {
 			return
 		}
 		if path == "org list" { // needs a host; see TestHost_KilledDuringCommands

@@ -531,4 +531,4 @@ groups:
         annotations:
           summary: "More than 100 sign-ins failed on {{ $labels.instance }} in 15 minutes"
           impact: "The node throttles the attempts, which may also delay the targeted users."
-          description: "Block the source at the firewall or proxy, and require two-factor authentication: see docs/administration/authentication.md. Run `tradepost user session list` to see who is signed in."
+          description: "Block the source at the firewall or proxy, and require two-factor authentication: see docs/administration/authentication.md. Run `tradepost user sessions` to see who is signed in."

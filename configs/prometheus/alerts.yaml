@@ -761,7 +761,7 @@ groups:
             and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: security}
         annotations:
-          description: 'Block the source at the firewall or proxy, and require two-factor authentication: see docs/administration/authentication.md. Run `tradepost user session list` to see who is signed in.'
+          description: 'Block the source at the firewall or proxy, and require two-factor authentication: see docs/administration/authentication.md. Run `tradepost user sessions` to see who is signed in.'
           impact: The node throttles the attempts, which may also delay the targeted users.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#passwordguessing
           summary: More than 100 sign-ins failed on {{ $labels.instance }} in 15 minutes

@@ -42,7 +42,7 @@ func TestAnalytics_RetailSuggestions(t *testing.T) {
 		out := n.cli("analyze", "rules", "--support", "0.01", "--limit", "3")
 		t.Logf("rules with a %s cache in %v:\n%s", cache, time.Since(start), out)
 	}
-	n.cli("analyze", "model", "save", "suggestions", "suggestions")
+	n.cli("analyze", "model", "fit", "suggestions", "suggestions")
 	suggest := []string{"analyze", "suggest", "--model", "suggestions", "--product", "22697"}
 	t.Log(n.cli(suggest...))
 	var got struct{ Item api.Suggestions }

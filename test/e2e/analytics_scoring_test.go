@@ -24,7 +24,7 @@ func TestAnalytics_TelcoChurn(t *testing.T) {
 		}
 	}
 	n.cli(args...)
-	t.Log(n.cli("analyze", "model", "save", "churn", "score", "entity=account", "outcome=churn == true"))
+	t.Log(n.cli("analyze", "model", "fit", "churn", "score", "entity=account", "outcome=churn == true"))
 	t.Log(n.cli("analyze", "score", "--model", "churn", "--limit", "3"))
 
 	var got struct{ Item api.Scores }

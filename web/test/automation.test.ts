@@ -195,7 +195,7 @@ steps: [{type: wait, duration: 1d}, {type: update, set: {next_step: Call}}]`,
   await page.goto(`/app/opportunity/${deal}`);
   const history = page.getByRole("region", { name: "Workflows" });
   await history.getByText("Continues").waitFor();
-  const [run = ""] = /[0-9a-f-]{36}/.exec(await cluster.run("m1", "workflow", "runs", "potoroo")) ?? [];
+  const [run = ""] = /[0-9a-f-]{36}/.exec(await cluster.run("m1", "workflow", "history", "potoroo")) ?? [];
   await cluster.run("m1", "job", "retry", run);
   await history.getByText("Kept a user's later edit: Description").waitFor();
   await checkState(page, "workflow-kept-edit");

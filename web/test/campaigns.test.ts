@@ -38,7 +38,7 @@ test("a manager at a branch sends a campaign and sees the responses", { timeout:
   await create("saved_view", "name=Visitors", "entity=contact", 'filter=last_name == "Visitor"', "shared=true");
 
   await cluster.run("sydney", "channel", "campaign", "create", "Notice", "--view", "Visitors", "--purpose", "events");
-  expect(await cluster.run("sydney", "channel", "campaign", "audience", "Notice")).toContain("no_consent: 4");
+  expect(await cluster.run("sydney", "channel", "campaign", "show", "Notice")).toContain("no_consent: 4");
 
   const page = await signIn(browser, cluster.at("sydney"), "mia@example.com");
   const dialog = page.getByRole("dialog");
@@ -94,7 +94,7 @@ test("a manager at a branch sends a campaign and sees the responses", { timeout:
   await press("Se désabonner", luc);
   await luc.getByRole("heading", { name: "Désabonnement confirmé" }).waitFor();
 
-  const results = () => cluster.run("sydney", "channel", "campaign", "results", "Trade fair");
+  const results = () => cluster.run("sydney", "channel", "campaign", "show", "Trade fair");
   await expect.poll(results, { timeout: 45_000 }).toContain("replied: 1\nbounced: 1\nunsubscribed: 1");
   await page.reload();
   await expectText(panel("Responses"), "Replies1Bounces1Unsubscribes1");

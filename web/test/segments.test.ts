@@ -36,8 +36,8 @@ test("segments drill down to lists, and an account's risk follows a new order", 
     for (let ago = last + i; ago < 810; ago += 60 + i) await order(account, ago, amount + (ago % 17));
     accounts.push(account);
   }
-  await cluster.run("m1", "analyze", "model", "save", "types", "clusters", "clusters=3");
-  await cluster.run("m1", "analyze", "model", "save", "value", "customer-value");
+  await cluster.run("m1", "analyze", "model", "fit", "types", "clusters", "clusters=3");
+  await cluster.run("m1", "analyze", "model", "fit", "value", "customer-value");
 
   const page = await signIn(browser, cluster.at("m1"), "ana@example.com");
   await page.setViewportSize({ width: 1440, height: 1400 });

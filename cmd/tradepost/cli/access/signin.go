@@ -112,15 +112,15 @@ when it is back online.`,
 }
 
 func sessionCommand(c *cli.Env) *cobra.Command {
-	listCmd := &cobra.Command{
-		Use:               "list [EMAIL]",
+	cmd := &cobra.Command{
+		Use:               "sessions [EMAIL]",
 		Short:             "List the sessions on this node",
 		Args:              cli.WantArgs("[EMAIL]"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
-		Example: `  tradepost user session list
-  tradepost user session list ana@example.com`,
+		Example: `  tradepost user sessions
+  tradepost user sessions ana@example.com`,
 	}
-	listCmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
 			return err
@@ -137,21 +137,5 @@ func sessionCommand(c *cli.Env) *cobra.Command {
 		}
 		return c.Print(cli.NewListing(items), g.Render)
 	}
-	revokeCmd := &cobra.Command{
-		Use:     "revoke ID",
-		Short:   "Revoke a session on this node",
-		Args:    cli.WantArgs("ID"),
-		Example: "  tradepost user session revoke 4f1c09ab77de2310",
-	}
-	revokeCmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, err := c.Client()
-		if err == nil {
-			err = api.Sessions().Revoke(cmd.Context(), args[0])
-		}
-		if err != nil {
-			return err
-		}
-		return cli.PrintDone(c, "revoked session", args[0])
-	}
-	return cli.CommandGroup(&cobra.Command{Use: "session", Short: "Manage sign-in sessions on this node"}, listCmd, revokeCmd)
+	return cmd
 }

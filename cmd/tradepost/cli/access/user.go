@@ -2,8 +2,6 @@ package access
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -220,55 +218,4 @@ in workflows, phone lines and scheduled reports. See docs/user-guide/assignment.
 		return cli.PrintDone(c, "reassigned the open work of", args[0])
 	}
 	return cmd
-}
-
-func userToken(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:               "token EMAIL",
-		Short:             "Create an API token for a user on this node",
-		Args:              cli.WantArgs("EMAIL"),
-		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
-		Long: `Create and print an API token for a user. It replaces the user's previous token and is
-valid only on this node, while the user may sign in there. Keep it secret.`,
-		Example: `  tradepost user token ana@example.com >ana.token
-  tradepost record list account --token-file ana.token`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := c.Client()
-			if err != nil {
-				return err
-			}
-			record, err := findUser(cmd.Context(), api, args[0])
-			if err != nil {
-				return err
-			}
-			t, err := api.Users().CreateToken(cmd.Context(), "user", record.ID)
-			if err != nil {
-				return err
-			}
-			return c.Print(cli.NewDetail(t), func(w io.Writer) { fmt.Fprintln(w, t.Token) })
-		},
-	}
-}
-
-func userRevoke(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:               "revoke EMAIL",
-		Short:             "Revoke a user's API token on this node",
-		Args:              cli.WantArgs("EMAIL"),
-		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
-		Example:           `  tradepost user revoke ana@example.com`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := c.Client()
-			if err != nil {
-				return err
-			}
-			record, err := findUser(cmd.Context(), api, args[0])
-			if err != nil {
-				return err
-			}
-			if err := api.Users().RevokeToken(cmd.Context(), "user", record.ID); err != nil {
-				return err
-			}
-			return cli.PrintDone(c, "revoked the token of", args[0])
-		}}
 }

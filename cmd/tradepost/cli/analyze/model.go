@@ -19,22 +19,10 @@ import (
 )
 
 func modelCommand(c *cli.Env) *cobra.Command {
-	named := func(use, short string) *cobra.Command {
-		return &cobra.Command{Use: use + " NAME", Short: short, Args: cli.WantArgs("NAME"), Example: "  tradepost analyze model " + use + " lead-score"}
+	remove := &cobra.Command{
+		Use: "remove NAME", Short: "Remove a model and its history", Args: cli.WantArgs("NAME"),
+		Example: "  tradepost analyze model remove lead-score",
 	}
-	show := named("show", "Show a model and the history of its back-tests")
-	show.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-		m, err := cl.Models().Get(ctx, args[0])
-		if err != nil {
-			return err
-		}
-		return printModel(c, m)
-	})
-	startRefit := func(ctx context.Context, models client.Models, args []string) (api.Model, error) {
-		return models.Refit(ctx, args[0])
-	}
-	refit := awaitsFit(c, named("refit", "Fit a model to the current records"), startRefit)
-	remove := named("remove", "Remove a model and its history")
 	remove.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		if err := c.Confirm("remove the model " + args[0] + " and its history"); err != nil {
 			return err
@@ -50,21 +38,29 @@ func modelCommand(c *cli.Env) *cobra.Command {
 		Long: "A model is a saved analysis. The masters fit it to the records of all territories,\n" +
 			"and send its parameters to every branch. Only an administrator can change models, at a master.",
 	}
-	return cli.CommandGroup(group, modelSave(c), modelList(c), modelKinds(c), show, refit, remove)
+	return cli.CommandGroup(group, modelFit(c), modelList(c), remove)
 }
 
-func modelSave(c *cli.Env) *cobra.Command {
+func modelFit(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "save NAME KIND [SETTING=VALUE...]",
-		Short: "Create or replace a model, and fit it",
-		Args:  cli.WantArgs("NAME", "KIND", "[SETTING=VALUE...]"),
-		Long: "Create or replace a model, and fit it. New settings discard the parameters and the history.\n" +
-			"Run `tradepost analyze model kinds` to list the kinds and their settings.",
-		Example: "  tradepost analyze model save lead-score score entity=lead --schedule daily",
+		Use:   "fit NAME [KIND [SETTING=VALUE...]]",
+		Short: "Fit a new or existing model to the current records",
+		Args:  cli.WantArgs("NAME", "[KIND]", "[SETTING=VALUE...]"),
+		Long: `Fit a model to the current records. With KIND, first create the model or replace its whole
+definition; new settings discard the parameters and the history. "tradepost analyze model
+list" shows the kinds and their settings.`,
+		Example: `  tradepost analyze model fit lead-score score entity=lead --schedule daily
+  tradepost analyze model fit lead-score`,
 	}
 	schedule := cmd.Flags().String("schedule", "weekly", "how often to refit: daily, weekly, monthly or manual")
 	cli.CompleteFlagChoices(cmd, "schedule", "daily", "weekly", "monthly", "manual")
 	return awaitsFit(c, cmd, func(ctx context.Context, models client.Models, args []string) (api.Model, error) {
+		if len(args) == 1 {
+			if cmd.Flags().Changed("schedule") {
+				return api.Model{}, cli.UsageError("--schedule", "is part of the definition; pass KIND and the settings too")
+			}
+			return models.Refit(ctx, args[0])
+		}
 		def := api.ModelDefinition{Name: args[0], Kind: args[1], Schedule: *schedule, Settings: map[string]string{}}
 		for _, arg := range args[2:] {
 			name, value, ok := strings.Cut(arg, "=")
@@ -73,7 +69,11 @@ func modelSave(c *cli.Env) *cobra.Command {
 			}
 			def.Settings[name] = value
 		}
-		return models.Save(ctx, def)
+		m, err := models.Save(ctx, def)
+		if err != nil || m.Pending {
+			return m, err
+		}
+		return models.Refit(ctx, m.Name) // the settings are unchanged
 	})
 }
 
@@ -98,8 +98,18 @@ func awaitsFit(c *cli.Env, cmd *cobra.Command, request func(context.Context, cli
 }
 
 func modelList(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "List the models whose inputs you may read", Args: cli.WantArgs(), Example: "  tradepost analyze model list",
-		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+	return &cobra.Command{
+		Use: "list [NAME]", Short: "List the models and their kinds, or the settings and back-tests of one",
+		Args:    cli.WantArgs("[NAME]"),
+		Example: "  tradepost analyze model list\n  tradepost analyze model list lead-score",
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+			if len(args) > 0 {
+				m, err := cl.Models().Get(ctx, args[0])
+				if err != nil {
+					return err
+				}
+				return printModel(c, m)
+			}
 			list, err := cl.Models().List(ctx)
 			if err != nil {
 				return err
@@ -112,23 +122,20 @@ func modelList(c *cli.Env) *cobra.Command {
 				}
 				g.Add(m.Name, m.Kind, m.Schedule, modelStatus(m), fitted)
 			}
-			return c.Print(cli.NewListing(list.Items), g.Render)
-		})}
-}
-
-func modelKinds(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "kinds", Short: "List the kinds of models and their settings", Args: cli.WantArgs(), Example: "  tradepost analyze model kinds",
-		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-			list, err := cl.Models().List(ctx)
-			if err != nil {
-				return err
-			}
-			g := cli.NewGrid("kind", "settings")
-			g.NoTruncate = true
+			kinds := cli.NewGrid("available kind", "settings")
+			kinds.NoTruncate = true
 			for _, k := range list.Kinds {
-				g.Add(k.Name, strings.Join(k.Settings, ", "))
+				kinds.Add(k.Name, strings.Join(k.Settings, ", "))
 			}
-			return c.Print(cli.NewListing(list.Kinds), g.Render)
+			output := struct {
+				SchemaVersion int `json:"schema_version"`
+				api.ModelList
+			}{cli.SchemaVersion, list}
+			return c.Print(output, func(w io.Writer) {
+				g.Render(w)
+				fmt.Fprintln(w)
+				kinds.Render(w)
+			})
 		})}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -46,11 +47,9 @@ func campaignCommand(c *cli.Env) *cobra.Command {
 			"Use `tradepost record` for the objects campaign, campaign_member and suppression.",
 		Example: "  tradepost record list campaign"},
 		campaignCreate(c),
-		campaignReport(c, "audience", "Count who would get a campaign, and why others would not", client.Campaigns.Audience, writeAudience),
-		test, send,
+		campaignShow(c), test, send,
 		campaignEdit(c, "pause", "Pause a campaign", client.Campaigns.Pause),
-		campaignEdit(c, "cancel", "Cancel a campaign and skip its pending members", client.Campaigns.Cancel),
-		campaignReport(c, "results", "Show the deliveries, responses, leads and revenue of a campaign", client.Campaigns.Results, writeCampaignResults))
+		campaignEdit(c, "cancel", "Cancel a campaign and skip its pending members", client.Campaigns.Cancel))
 }
 
 func campaignCreate(c *cli.Env) *cobra.Command {
@@ -153,23 +152,55 @@ func campaignEdit(
 	return cmd
 }
 
-func campaignReport[T cli.Aggregate](
-	c *cli.Env, verb, short string, get func(client.Campaigns, context.Context, string) (T, error), write func(io.Writer, T),
-) *cobra.Command {
-	cmd := namedCampaignCommand(verb, short)
+// campaignOutput is the output of "campaign show".
+type campaignOutput struct {
+	Status    string                `json:"status"`
+	LastError string                `json:"last_error,omitempty"`
+	Audience  *api.CampaignAudience `json:"audience,omitempty"` // until sending starts
+	Results   api.CampaignResults   `json:"results"`
+}
+
+func campaignShow(c *cli.Env) *cobra.Command {
+	cmd := namedCampaignCommand("show", "Show who would get a campaign, and its deliveries, responses and revenue")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		id, err := findCampaign(ctx, cl, args[0])
 		if err != nil {
 			return err
 		}
-		out, err := get(cl.Campaigns(), ctx, id)
+		campaign, _, err := cl.Records().Get(ctx, "campaign", id, client.ReadOptions{})
 		if err != nil {
 			return err
 		}
-		cli.NoteBasis(c, out)
-		return c.Print(cli.NewDetail(out), func(w io.Writer) { write(w, out) })
+		out := campaignOutput{Status: campaign.Text(field.Status), LastError: campaign.Text(field.LastError)}
+		if out.Results, err = cl.Campaigns().Results(ctx, id); err != nil {
+			return err
+		}
+		counts := []cli.Aggregate{out.Results}
+		if out.Status == "draft" || out.Status == "scheduled" {
+			audience, err := cl.Campaigns().Audience(ctx, id)
+			if err != nil {
+				return err
+			}
+			out.Audience, counts = &audience, append(counts, audience)
+		}
+		cli.NoteBasis(c, counts...)
+		return c.Print(cli.NewDetail(out), out.write)
 	})
 	return cmd
+}
+
+func (out campaignOutput) write(w io.Writer) {
+	fmt.Fprintln(w, "status:", out.Status)
+	if out.LastError != "" {
+		fmt.Fprintln(w, "last error:", cli.Sanitize(out.LastError))
+	}
+	if out.Audience != nil {
+		writeAudience(w, *out.Audience)
+	}
+	if r := out.Results; out.Audience == nil || r.Members+r.Leads+r.Opportunities > 0 {
+		fmt.Fprintln(w)
+		writeCampaignResults(w, r)
+	}
 }
 
 func writeAudience(w io.Writer, a api.CampaignAudience) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +23,6 @@ func emailCommand(c *cli.Env) *cobra.Command {
 		Long: `Send and read email. Each email is an activity; to list them, run "tradepost record list activity".`},
 		emailSend(c),
 		emailAction(c, "show", "Show an email and its delivery state", client.Emails.Get),
-		emailAction(c, "retry", "Send a draft, or an email that failed or whose outcome is unknown", client.Emails.Send),
 		emailAction(c, "cancel", "Make a queued email a draft again", client.Emails.Cancel))
 }
 
@@ -73,16 +73,21 @@ type sendFlags struct {
 func emailSend(c *cli.Env) *cobra.Command {
 	var in sendFlags
 	cmd := &cobra.Command{
-		Use:               "send ENTITY ID",
-		Short:             "Send an email about a record",
-		Args:              cli.WantArgs("ENTITY", "ID"),
+		Use:               "send [ENTITY] ID",
+		Short:             "Send a new email about a record, a draft, or an email that failed",
+		Args:              cli.WantArgs("ID", "[ID]"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Send an email with your signature, and put it on the record's timeline. To reply to an email or
 forward it, name its activity. At an offline branch, the email waits until the branch reconnects.
 
+Without ENTITY, send a draft, or an email that failed or whose outcome is unknown, as it is.
+
 In HTML, an image with the source cid:NAME shows the attached file with that name.`,
 		Example: "  tradepost channel email send quote 01890f3e-7c5a-7d2b-8e4f-0123456789ab --template Quote --pdf",
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+			if len(args) == 1 {
+				return in.sendSaved(ctx, c, cl, args[0])
+			}
 			draft, err := in.propose(ctx, cl, args[0], args[1])
 			if err == nil {
 				err = in.complete(c, draft)
@@ -113,6 +118,18 @@ In HTML, an image with the source cid:NAME shows the attached file with that nam
 	cmd.MarkFlagsMutuallyExclusive("forward", "quote")
 	cmd.MarkFlagsMutuallyExclusive("text", "html-file", "template")
 	return cmd
+}
+
+// sendSaved sends an existing email. It refuses flags, which would have no effect.
+func (in *sendFlags) sendSaved(ctx context.Context, c *cli.Env, cl *client.Client, id string) error {
+	if !reflect.ValueOf(*in).IsZero() {
+		return cli.UsageError(id, "a saved email is sent as it is; to write a new one, pass ENTITY and ID")
+	}
+	m, err := cl.Emails().Send(ctx, id)
+	if err != nil {
+		return err
+	}
+	return printEmail(c, m)
 }
 
 func (in *sendFlags) propose(ctx context.Context, cl *client.Client, entity, id string) (api.EmailDraft, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func mailboxCommand(c *cli.Env) *cobra.Command {
@@ -43,7 +44,7 @@ func mailboxCommand(c *cli.Env) *cobra.Command {
 	group := &cobra.Command{
 		Use:   "mailbox",
 		Short: "Connect IMAP mailboxes",
-		Long: `Connect IMAP mailboxes. At a branch, you can add, update and remove only your own. To sign in with
+		Long: `Connect IMAP mailboxes. At a branch, you can set and remove only your own. To sign in with
 Google or Microsoft instead of a password, use the Mailboxes page of the web app.
 
 Email that was not stored or opened no case is a held_email record. Set its status to accepted
@@ -51,7 +52,7 @@ to store it, or to dismissed.`,
 		Example: `  tradepost record list held_email --filter 'status == "held"' --sort -at
   tradepost record update held_email 5f0c1b9e-7a42-8d13-9c6e-2b8f4a7d0e31 status=accepted`,
 	}
-	return cli.CommandGroup(group, mailboxAdd(c), list, mailboxUpdate(c), resync, remove, mailboxRegister(c))
+	return cli.CommandGroup(group, mailboxSet(c), list, resync, remove, mailboxRegister(c))
 }
 
 func addressCommand(use, short string) *cobra.Command {
@@ -86,36 +87,27 @@ func mailboxGrid(boxes ...api.Mailbox) *cli.Grid {
 	return g
 }
 
-func mailboxAdd(c *cli.Env) *cobra.Command {
-	var in mailboxFlags
-	cmd := mailboxAction(c, "add", "Connect a mailbox", func(m client.Mailboxes, ctx context.Context, address string) (api.Mailbox, error) {
-		in.Address = address
-		if err := in.readSecrets(c); err != nil {
-			return api.Mailbox{}, err
-		}
-		return m.Create(ctx, in.MailboxInput)
-	})
-	cmd.Example += " --kind support --imap imap.example.com:993 --password-file password.txt"
-	in.bind(cmd.Flags())
-	return cmd
-}
-
-func mailboxUpdate(c *cli.Env) (cmd *cobra.Command) {
-	cmd = mailboxAction(c, "update", "Change, pause or resume a mailbox", func(m client.Mailboxes, ctx context.Context, address string) (api.Mailbox, error) {
-		box, err := m.Get(ctx, address)
-		if err != nil {
-			return api.Mailbox{}, err
-		}
+func mailboxSet(c *cli.Env) (cmd *cobra.Command) {
+	set := func(m client.Mailboxes, ctx context.Context, address string) (api.Mailbox, error) {
 		var in mailboxFlags
 		current := pflag.NewFlagSet("", pflag.ContinueOnError)
 		in.bind(current)
-		in.MailboxSettings, in.Connection = box.MailboxSettings, *box.Connection
+		save := m.Update
+		switch box, err := m.Get(ctx, address); {
+		case err == nil:
+			in.MailboxSettings, in.Connection = box.MailboxSettings, *box.Connection
+		case crm.CodeOf(err) == crm.CodeNotFound:
+			in.Address, save = address, m.Create
+		default:
+			return box, err
+		}
 		if err := cmp.Or(copyChangedFlags(current, cmd.Flags()), in.readSecrets(c)); err != nil {
 			return api.Mailbox{}, err
 		}
-		return m.Update(ctx, in.MailboxInput)
-	})
-	cmd.Example += " --paused=false"
+		return save(ctx, in.MailboxInput)
+	}
+	cmd = mailboxAction(c, "set", "Connect a mailbox, or change the settings that you pass", set)
+	cmd.Example += " --kind support --imap imap.example.com:993 --password-file password.txt\n" + cmd.Example + " --paused"
 	new(mailboxFlags).bind(cmd.Flags())
 	return cmd
 }

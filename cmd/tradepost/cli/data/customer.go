@@ -3,7 +3,6 @@ package data
 import (
 	"context"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,8 +14,9 @@ import (
 )
 
 func customerCommand(c *cli.Env) *cobra.Command {
-	group := &cobra.Command{Use: "customer", Short: "Manage customer overviews and portal access"}
-	return cli.CommandGroup(group, customerShow(c), customerInvite(c), customerToken(c))
+	group := &cobra.Command{Use: "customer", Short: "Manage customer overviews and portal access",
+		Long: `Manage customer overviews and portal access. For API access, see "tradepost user token".`}
+	return cli.CommandGroup(group, customerShow(c), customerInvite(c))
 }
 
 func customerInvite(c *cli.Env) *cobra.Command {
@@ -49,36 +49,6 @@ contact.`,
 			return err
 		}
 		return c.Print(cli.NewDetail(invitation), cli.InvitationWriter(cl, invitation))
-	}
-	return cmd
-}
-
-func customerToken(c *cli.Env) *cobra.Command {
-	var revoke bool
-	cmd := &cobra.Command{
-		Use: "token CONTACT-ID", Short: "Create an API token for a customer contact", Args: cli.WantArgs("CONTACT-ID"),
-		Long: `Create and print an API token for a contact. It replaces the contact's previous token and
-is valid only on this node. The token has the permissions of the customer role: it gives
-access only to that customer's orders, invoices and cases. Keep it secret.`,
-		Example: `  tradepost record customer token 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
-	}
-	cmd.Flags().BoolVar(&revoke, "revoke", false, "revoke the current token instead of creating one")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		if revoke {
-			if err := api.Users().RevokeToken(cmd.Context(), "contact", args[0]); err != nil {
-				return err
-			}
-			return cli.PrintDone(c, "revoked the token of", args[0])
-		}
-		t, err := api.Users().CreateToken(cmd.Context(), "contact", args[0])
-		if err != nil {
-			return err
-		}
-		return c.Print(cli.NewDetail(t), func(w io.Writer) { fmt.Fprintln(w, t.Token) })
 	}
 	return cmd
 }

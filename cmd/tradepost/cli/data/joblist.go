@@ -14,11 +14,12 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func jobListCommand(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Short: "List jobs, starting with imports and mass updates", Args: cli.WantArgs(),
+		Use: "list", Short: "List jobs, and show whether the queue runs", Args: cli.WantArgs(),
 		Example: "  tradepost job list\n  tradepost job list --state failed",
 	}
 	kind := cmd.Flags().String("kind", "", "list only this kind, such as import, mass_update, webhook or report")
@@ -29,7 +30,7 @@ func jobListCommand(c *cli.Env) *cobra.Command {
 	return listsQueuedJobs(c, cmd, list)
 }
 
-// listsQueuedJobs makes cmd print the page of jobs that list returns.
+// listsQueuedJobs makes cmd print the page of jobs that list returns and, for an admin, the state of the queue.
 func listsQueuedJobs(
 	c *cli.Env, cmd *cobra.Command,
 	list func(context.Context, *client.Client, []string, client.JobQuery) (api.QueuedJobList, error),
@@ -43,15 +44,31 @@ func listsQueuedJobs(
 		if err != nil {
 			return err
 		}
-		output := queuedJobsOutput{cli.SchemaVersion, page}
+		output := queuedJobsOutput{SchemaVersion: cli.SchemaVersion, QueuedJobList: page}
+		if output.Queue, err = queueStatus(ctx, cl); err != nil {
+			c.Note("warning: cannot get the state of the queue: %v", err)
+		}
 		return c.Print(output, output.write)
 	})
 	return cmd
 }
 
+// queueStatus returns nil if the caller is not an admin.
+func queueStatus(ctx context.Context, cl *client.Client) (*api.QueueStatus, error) {
+	status, err := cl.Jobs().QueueStatus(ctx)
+	if err == nil {
+		return &status, nil
+	}
+	if crm.CodeOf(err) == crm.CodeForbidden {
+		return nil, nil
+	}
+	return nil, err
+}
+
 type queuedJobsOutput struct {
 	SchemaVersion int `json:"schema_version"`
 	api.QueuedJobList
+	Queue *api.QueueStatus `json:"queue,omitempty"`
 }
 
 func (output queuedJobsOutput) write(w io.Writer) {
@@ -85,6 +102,9 @@ func (output queuedJobsOutput) write(w io.Writer) {
 	}
 	if g.Render(w); output.Next != "" {
 		fmt.Fprintf(w, "more jobs follow; continue with --cursor %s\n", output.Next)
+	}
+	if output.Queue != nil {
+		writeQueueStatus(w, *output.Queue)
 	}
 }
 

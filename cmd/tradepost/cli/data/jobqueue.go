@@ -23,8 +23,8 @@ func jobQueueCommand(c *cli.Env) *cobra.Command {
 				return c.Print(cli.NewDetail(s), func(w io.Writer) { writeQueueStatus(w, s) })
 			})}
 	}
-	return cli.CommandGroup(&cobra.Command{Use: "queue", Short: "Check, pause or resume the whole job queue"},
-		status("status", "Show whether jobs run, and how many are waiting or failed", client.Jobs.QueueStatus),
+	return cli.CommandGroup(&cobra.Command{Use: "queue", Short: "Pause or resume the whole job queue",
+		Long: `Pause or resume the whole job queue. "tradepost job list" shows whether it runs.`},
 		status("pause", "Stop starting outbound jobs, such as webhooks and emails", client.Jobs.PauseQueue),
 		status("resume", "Run jobs again after a pause or a restore", client.Jobs.ResumeQueue))
 }

@@ -25,7 +25,7 @@ func pluginCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{Use: "plugin", Short: "Write, install and run plug-ins",
 		Long: `Write, install and run WebAssembly plug-ins. Run install, enable, disable and remove against a
 master. Building a project needs Go 1.24 or later.`},
-		pluginNew(c), pluginTest(c), pluginBuild(c), pluginInstall(c), pluginList(c), pluginShow(c),
+		pluginNew(c), pluginTest(c), pluginBuild(c), pluginInstall(c), pluginList(c),
 		pluginSetEnabled(c, "enable", "Run a disabled plug-in again", true), pluginSetEnabled(c, "disable", "Stop running a plug-in", false),
 		pluginRemove(c), pluginRun(c), pluginPanel(c))
 }
@@ -154,24 +154,18 @@ func printPlugin(c *cli.Env, p api.Plugin, fields ...string) error {
 }
 
 func pluginList(c *cli.Env) *cobra.Command {
-	return pluginSubcommand("list", "List the plug-ins that a node has", "", cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-		plugins, err := cl.Plugins().List(ctx)
-		if err != nil {
-			return err
-		}
-		return c.Print(cli.NewListing(plugins), func(w io.Writer) { writePlugins(w, plugins...) })
-	}))
-}
-
-func pluginShow(c *cli.Env) *cobra.Command {
 	run := cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		plugins, err := cl.Plugins().List(ctx)
+		if len(args) == 0 {
+			return printUnless(err, c, cli.NewListing(plugins), func(w io.Writer) { writePlugins(w, plugins...) })
+		}
 		if i := slices.IndexFunc(plugins, func(p api.Plugin) bool { return p.Name == args[0] }); i >= 0 {
 			return printPlugin(c, plugins[i])
 		}
 		return cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "no such plug-in; run `tradepost plugin list`"}))
 	})
-	return pluginSubcommand("show NAME", "Show a plug-in's permissions, hooks, actions and panels", "discounts", run)
+	const short = "List a node's plug-ins, or the permissions, hooks, actions and panels of one"
+	return pluginSubcommand("list [NAME]", short, "discounts", run)
 }
 
 func pluginSetEnabled(c *cli.Env, verb, short string, enabled bool) *cobra.Command {

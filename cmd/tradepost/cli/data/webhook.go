@@ -11,45 +11,50 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 const eventsUsage = "events to send, such as account.created, account.* or *.*; none if only workflows call the webhook"
 
 func webhookCommand(c *cli.Env) *cobra.Command {
-	var address string
-	var events []string
-	add := webhookEdit(c, "add", "Create a webhook and print its secret", func(w client.Webhooks, ctx context.Context, name string) (api.Webhook, error) {
-		return w.Create(ctx, api.NewWebhook{Name: name, URL: address, Events: append([]string{}, events...)})
-	})
-	applyFlags := func(w client.Webhooks, ctx context.Context, name string) (api.Webhook, error) {
-		change := api.WebhookChange{Events: events}
-		if address != "" {
-			change.URL = &address
-		}
-		return w.Update(ctx, name, change)
-	}
-	update := webhookEdit(c, "update", "Change the URL or the events of a webhook", applyFlags)
-	for _, cmd := range []*cobra.Command{add, update} {
-		cmd.Flags().StringVar(&address, "url", "", "URL of the receiver")
-		cmd.Flags().StringSliceVar(&events, "events", nil, eventsUsage)
-		cmd.Example += " --url https://example.com/hooks --events 'invoice.*'"
-	}
-	setEnabled := func(enabled bool) webhookCall {
-		return func(w client.Webhooks, ctx context.Context, name string) (api.Webhook, error) {
-			return w.Update(ctx, name, api.WebhookChange{Enabled: &enabled})
-		}
-	}
 	deliveries := listsQueuedJobs(c, namedWebhookCommand("deliveries", "List the deliveries of a webhook, latest first"),
 		func(ctx context.Context, cl *client.Client, args []string, q client.JobQuery) (api.QueuedJobList, error) {
 			return cl.Webhooks().Deliveries(ctx, args[0], q)
 		})
 	return cli.CommandGroup(&cobra.Command{Use: "webhook", Short: "Send changes to other systems",
 		Long: "Send a signed HTTP request for each committed change. Run these commands against a master."},
-		add, webhookList(c), update,
-		webhookEdit(c, "enable", "Enable a webhook and send the events that it missed", setEnabled(true)),
-		webhookEdit(c, "disable", "Stop sending events to a webhook", setEnabled(false)),
+		webhookSet(c), webhookList(c),
 		webhookEdit(c, "rotate-secret", "Replace the secret, and sign with both for 24 hours", client.Webhooks.RotateSecret),
 		deliveries, webhookReplay(c), webhookRemove(c))
+}
+
+func webhookSet(c *cli.Env) (cmd *cobra.Command) {
+	var address string
+	var events []string
+	var enabled bool
+	set := func(w client.Webhooks, ctx context.Context, name string) (api.Webhook, error) {
+		change := api.WebhookChange{Events: events}
+		if address != "" {
+			change.URL = &address
+		}
+		if cmd.Flags().Changed("enabled") {
+			change.Enabled = &enabled
+		}
+		hook, err := w.Update(ctx, name, change)
+		if crm.CodeOf(err) != crm.CodeNotFound || address == "" {
+			return hook, err
+		}
+		if !enabled {
+			return hook, cli.UsageError("--enabled", "a new webhook is enabled; omit --events so that it sends nothing")
+		}
+		return w.Create(ctx, api.NewWebhook{Name: name, URL: address, Events: append([]string{}, events...)})
+	}
+	cmd = webhookEdit(c, "set", "Create a webhook and print its secret, or change the settings that you pass", set)
+	cmd.Example += " --url https://example.com/hooks --events 'invoice.*'\n  tradepost webhook set billing --enabled=false"
+	cmd.Flags().StringVar(&address, "url", "", "URL of the receiver; required for a new webhook")
+	cmd.Flags().StringSliceVar(&events, "events", nil, eventsUsage)
+	cmd.Flags().BoolVar(&enabled, "enabled", true, "whether events are sent; enabling also sends those that were missed")
+	return cmd
 }
 
 func namedWebhookCommand(use, short string) *cobra.Command {

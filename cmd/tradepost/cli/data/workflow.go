@@ -31,10 +31,6 @@ func workflowCommand(c *cli.Env) *cobra.Command {
 			return printUnless(err, c, cli.NewDetail(out), func(w io.Writer) { writeWorkflows(w, out) })
 		})
 	}
-	list := workflowSubcommand(c, "list", "List workflows", "", func(ctx context.Context, cl *client.Client, _ []string) error {
-		out, err := cl.Workflows().List(ctx)
-		return printUnless(err, c, cli.NewListing(out), func(w io.Writer) { writeWorkflows(w, out...) })
-	})
 	confirmAndRemove := func(ctx context.Context, cl *client.Client, args []string) error {
 		if err := c.Confirm("remove the workflow " + args[0] + " with its versions and runs"); err != nil {
 			return err
@@ -47,10 +43,10 @@ func workflowCommand(c *cli.Env) *cobra.Command {
 		Use:   "workflow",
 		Short: "Automate work on records",
 		Long: "Run steps when a record changes, a time comes or a user presses a button. " +
-			"Manage workflows at a master. The commands start, history, approve and reject work at every node.",
+			"Manage workflows at a master. The commands start, approve and reject, and the history of a record, work at every node.",
 	}
 	return cli.CommandGroup(group,
-		append(workflowRunCommands(c), list, workflowTemplate(c), workflowApply(c), workflowDryRun(c), workflowExport(c), workflowVersions(c),
+		append(workflowRunCommands(c), workflowList(c), workflowTemplate(c), workflowApply(c), workflowDryRun(c), workflowExport(c),
 			toggle("enable", "Let future changes start a workflow", client.Workflows.Enable),
 			toggle("disable", "Prevent new runs, and let started ones continue", client.Workflows.Disable), remove)...)
 }
@@ -175,8 +171,12 @@ func workflowExport(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func workflowVersions(c *cli.Env) *cobra.Command {
+func workflowList(c *cli.Env) *cobra.Command {
 	run := func(ctx context.Context, cl *client.Client, args []string) error {
+		if len(args) == 0 {
+			out, err := cl.Workflows().List(ctx)
+			return printUnless(err, c, cli.NewListing(out), func(w io.Writer) { writeWorkflows(w, out...) })
+		}
 		out, err := cl.Workflows().Versions(ctx, args[0])
 		g := cli.NewGrid("version", "saved", "by")
 		for _, v := range out {
@@ -184,5 +184,5 @@ func workflowVersions(c *cli.Env) *cobra.Command {
 		}
 		return printUnless(err, c, cli.NewListing(out), g.Render)
 	}
-	return workflowSubcommand(c, "versions NAME", "List the versions of a workflow", "assign-new-leads", run)
+	return workflowSubcommand(c, "list [NAME]", "List the workflows, or the versions of one", "", run)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func workflowRunCommands(c *cli.Env) []*cobra.Command {
@@ -31,38 +32,46 @@ func workflowRunCommands(c *cli.Env) []*cobra.Command {
 	}
 	start := workflowSubcommand(c, "start NAME ID", "Press a workflow's button on a record",
 		"request-discount "+exampleID, startRun)
-	printHistory := func(ctx context.Context, cl *client.Client, args []string) error {
-		out, err := cl.WorkflowRuns().ForRecord(ctx, args[0], args[1])
-		return printUnless(err, c, cli.NewDetail(out), func(w io.Writer) {
-			writeRuns(c, w, out.Runs)
-			for _, r := range out.Runs {
-				writeApproval(w, r)
-			}
-			for _, b := range out.Buttons {
-				fmt.Fprintf(w, "you can start: %s\n", b.Workflow)
-			}
-		})
-	}
-	history := workflowSubcommand(c, "history ENTITY ID", "List the runs and buttons of a record",
-		"lead "+exampleID, printHistory)
-	stopAll := func(ctx context.Context, cl *client.Client, args []string) error {
+	reject := decide("reject", "Reject the request of a run", "rejected")
+	return []*cobra.Command{start, workflowHistory(c), workflowStop(c), approve, reject}
+}
+
+func workflowStop(c *cli.Env) *cobra.Command {
+	stop := func(ctx context.Context, cl *client.Client, args []string) error {
+		if _, err := crm.ParseRecordID(args[0]); err == nil {
+			return printDoneUnless(cl.WorkflowRuns().Stop(ctx, args[0]), c, "stopped", "run "+args[0])
+		}
 		out, err := cl.Workflows().Stop(ctx, args[0])
 		return printUnless(err, c, cli.NewDetail(out), func(w io.Writer) {
 			fmt.Fprintf(w, "disabled %s and stopped %s\n", args[0], cli.FormatCount(out.Stopped, "run"))
 		})
 	}
-	stop := workflowSubcommand(c, "stop NAME", "Disable a workflow and stop all of its runs",
-		"assign-new-leads", stopAll)
-	stopRun := workflowSubcommand(c, "stop-run RUN", "Stop one run", exampleID, func(ctx context.Context, cl *client.Client, args []string) error {
-		return printDoneUnless(cl.WorkflowRuns().Stop(ctx, args[0]), c, "stopped", "run "+args[0])
-	})
-	return []*cobra.Command{start, history, workflowRuns(c), stop, stopRun,
-		approve, decide("reject", "Reject the request of a run", "rejected")}
+	const short = "Stop one run, or disable a workflow and stop all of its runs"
+	return workflowSubcommand(c, "stop RUN|NAME", short, "assign-new-leads", stop)
 }
 
-func workflowRuns(c *cli.Env) *cobra.Command {
+func printRecordRuns(ctx context.Context, c *cli.Env, cl *client.Client, entity, id string) error {
+	out, err := cl.WorkflowRuns().ForRecord(ctx, entity, id)
+	return printUnless(err, c, cli.NewDetail(out), func(w io.Writer) {
+		writeRuns(c, w, out.Runs)
+		for _, r := range out.Runs {
+			writeApproval(w, r)
+		}
+		for _, b := range out.Buttons {
+			fmt.Fprintf(w, "you can start: %s\n", b.Workflow)
+		}
+	})
+}
+
+func workflowHistory(c *cli.Env) *cobra.Command {
 	var state, cursor string
 	list := func(ctx context.Context, cl *client.Client, args []string) error {
+		if len(args) == 2 {
+			if state+cursor != "" {
+				return cli.UsageError(args[1], "--state and --cursor apply only to the runs of a workflow")
+			}
+			return printRecordRuns(ctx, c, cl, args[0], args[1])
+		}
 		page, err := cl.WorkflowRuns().List(ctx, args[0], state, cursor)
 		output := struct {
 			SchemaVersion int `json:"schema_version"`
@@ -74,8 +83,11 @@ func workflowRuns(c *cli.Env) *cobra.Command {
 			}
 		})
 	}
-	const short = "List the runs of a workflow, latest first"
-	cmd := workflowSubcommand(c, "runs NAME", short, "assign-new-leads --state failed", list)
+	cmd := &cobra.Command{
+		Use: "history NAME | ENTITY ID", Short: "List the runs of a workflow, or the runs and buttons of a record",
+		Args: cli.WantArgs("NAME", "[ID]"), RunE: cli.WithClient(c, list),
+		Example: "  tradepost workflow history assign-new-leads --state failed\n  tradepost workflow history lead " + exampleID,
+	}
 	cmd.Flags().StringVar(&state, "state", "", "list only this state: active, done, failed or stopped")
 	cmd.Flags().StringVar(&cursor, "cursor", "", "continue after the previous page")
 	cli.CompleteFlagChoices(cmd, "state", "active", "done", "failed", "stopped")
