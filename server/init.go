@@ -54,14 +54,13 @@ func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, e
 		Bootstrap: true,
 		City:      o.Settings.City,
 		Country:   o.Settings.Country,
-		Network:   datadir.NetworkOf(o.Settings),
 
 		RecoveryKey: o.RecoveryKey,
 	}
 	if err := writeInitialFiles(dir, id, env); err != nil {
 		return datadir.Identity{}, fmt.Errorf("%s: %w", op, err)
 	}
-	return id, datadir.WriteIdentity(dir, id)
+	return id, datadir.Complete(o.Settings, id, env)
 }
 
 func newClusterID(env config.Env) string {

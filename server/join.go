@@ -149,7 +149,9 @@ func writeJoinedNodeFiles(s config.Settings, role auth.Role, resp *syncproto.Joi
 		Masters: resp.Masters,
 		City:    s.City,
 		Country: s.Country,
-		Network: datadir.NetworkOf(s),
+	}
+	if id.Role == auth.RoleMaster {
+		id.RaftAddress = s.Advertised().Raft
 	}
 	for _, p := range resp.RaftPeers {
 		id.RaftPeers = append(id.RaftPeers, p.Address)
@@ -168,7 +170,7 @@ func writeJoinedNodeFiles(s config.Settings, role auth.Role, resp *syncproto.Joi
 	if _, err := datadir.NewAdminToken(dir, env); err != nil {
 		return datadir.Identity{}, fmt.Errorf("join: %w", err)
 	}
-	if err := datadir.WriteIdentity(dir, id); err != nil {
+	if err := datadir.Complete(s, id, env); err != nil {
 		return datadir.Identity{}, err
 	}
 	return id, auth.RemoveJoinKeys(dir)

@@ -35,14 +35,9 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		return err
 	}
 	listen := map[string]string{master.ListenSync: n.settings.Listeners().Sync, master.ListenRaft: n.settings.Listeners().Raft}
-	joinedAddr := ""
-	if !n.id.Bootstrap { // the first master has not published an address yet
-		joined := n.id.Network.Defaults(false)
-		joinedAddr = joined.Advertised().Raft
-	}
 	n.master, err = master.Open(master.Config{
 		Business:          rule.Business{SigningKey: revocationKey},
-		JoinedRaftAddress: joinedAddr, OnDemand: n.env.Hosted, GrowBytes: n.env.GrowBytes,
+		JoinedRaftAddress: n.id.RaftAddress, OnDemand: n.env.Hosted, GrowBytes: n.env.GrowBytes,
 
 		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.settings.Country,
 		Listen: func(kind string) (net.Listener, error) { return n.env.Listen(listen[kind]) }, Dial: n.env.Dial,

@@ -16,14 +16,13 @@ func TestConfig_Origins(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "tradepost.yaml")
 	must(t, os.WriteFile(file, []byte("dir: here\ncity: Porto\nscrub:\n  every: 24h\n"), 0o600))
 	var listing cli.Listing[agent.SettingOutput]
-	must(t, json.Unmarshal([]byte(mustRun(t, nil, "node", "config", "show", "--config", file, "--city", "Faro", "-o", "json")), &listing))
+	must(t, json.Unmarshal([]byte(mustRun(t, nil, "node", "config", "show", "--config", file, "-o", "json")), &listing))
 	got := map[string]agent.SettingOutput{}
 	for _, x := range listing.Items {
 		got[x.Key] = x
 	}
 	for _, want := range []agent.SettingOutput{
 		{Key: "dir", Value: "nowhere", Origin: "$TRADEPOST_DIR"},
-		{Key: "city", Value: "Faro", Origin: "--city"},
 		{Key: "scrub.every", Value: "24h0m0s", Origin: file + ":4"},
 		{Key: "scrub.mb_per_second", Value: 4.0, Origin: "default"},
 	} {
@@ -87,8 +86,7 @@ func TestConfig_SchemaMatchesSettings(t *testing.T) {
 	}
 }
 
-// A running node does not reload its configuration, so only the dry run prevents a restart with a broken
-// configuration.
+// The dry run prevents a restart with a broken configuration.
 func TestServe_DryRunRejectsInvalidConfig(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -111,9 +111,8 @@ func TestDataDir_RemembersAddresses(t *testing.T) {
 		r := runWithEnv(t, env, append([]string{"node", "config", "show", "--origin"}, flags...)...)
 		return strings.Join(strings.Fields(r.stdout+r.stderr), " ")
 	}
-	wantContains(t, show(nil, "--dir", "hq"), "listen.http hq/node.json 10.0.0.1:1", "behind_proxy hq/node.json true")
-	wantContains(t, show(nil, "--dir", "hq", "--http", "10.0.0.1:4"), "listen.http --http 10.0.0.1:4")
+	wantContains(t, show(nil, "--dir", "hq"), "listen.http hq/tradepost.yaml:6 10.0.0.1:1", "behind_proxy hq/tradepost.yaml:7 true")
 	wantContains(t, show(map[string]string{"TRADEPOST_DIR": "hq", "TRADEPOST_LISTEN_SYNC": "10.0.0.1:5"}), "$TRADEPOST_LISTEN_SYNC 10.0.0.1:5")
 	wantContains(t, show(map[string]string{"TRADEPOST_CONFIG": "node.yaml"}),
-		"listen.http node.yaml:2 127.0.0.1:3", "listen.sync hq/node.json 10.0.0.1:2", "behind_proxy default false")
+		"listen.http node.yaml:2 127.0.0.1:3", "listen.sync hq/tradepost.yaml:5 10.0.0.1:2")
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/configs/packaging"
 )
 
 // version is set with -ldflags "-X main.version=…"; see buildVersion.
@@ -35,7 +36,7 @@ func runProcess() int {
 		Command: os.Args[0], Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
 		ReadPassword: func() (string, error) { b, err := term.ReadPassword(int(os.Stdin.Fd())); return string(b), err },
 		StdinTTY:     isTerminal(os.Stdin), StdoutTTY: isTerminal(os.Stdout), StderrTTY: isTerminal(os.Stderr),
-		LookupEnv: os.LookupEnv, Now: time.Now,
+		LookupEnv: os.LookupEnv, Now: time.Now, ServiceDir: packaging.Dir,
 		Open:     func(name string) (cli.File, error) { return os.Open(name) },
 		Create:   func(name string) (cli.File, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600) },
 		ReadFile: os.ReadFile,

@@ -102,8 +102,8 @@ func SettingLines(path string) (map[string]int, error) {
 // itself.
 const maxDepth = 4
 
-// allowedValues lists the values of each enumerated setting, by key.
-var allowedValues = map[string][]string{
+// AllowedValues lists the values of each enumerated setting, by key.
+var AllowedValues = map[string][]string{
 	"log_level":  {"debug", "info", "warn", "error"},
 	"log_format": {"text", "json"},
 }
@@ -134,7 +134,7 @@ func schemaOf(key string, v reflect.Value, descriptions map[string]string) map[s
 	if !v.IsZero() {
 		s["default"] = yamlValue(v)
 	}
-	if list := allowedValues[key]; list != nil {
+	if list := AllowedValues[key]; list != nil {
 		s["enum"] = list
 	}
 	if text := descriptions[key]; text != "" {

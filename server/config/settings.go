@@ -32,7 +32,8 @@ var serviceAccountName = regexp.MustCompile(`^[a-z0-9-]+$`)
 // Settings is the configuration of a node. The YAML file uses the same keys (see configs/ for samples). In
 // order of precedence, values come from flags, environment variables, the file and the defaults.
 type Settings struct {
-	Dir string `yaml:"dir"` // data directory
+	Dir       string `yaml:"dir"` // data directory
+	ExtraFile string `yaml:"-"`   // the file that --config names, or ""
 	// URL at which users reach this node, such as https://lisbon.example.com; links, discovery, the certificate and the
 	// default addresses follow from it
 	URL       string        `yaml:"url"`
@@ -90,17 +91,17 @@ type Scrub struct {
 
 // Addresses are host:port pairs. An empty Gossip disables gossip.
 type Addresses struct {
-	Sync   string `yaml:"sync" json:"sync,omitempty"`     // host:port of the sync protocol, on masters and relays; by default :7400, or 127.0.0.1:7400 without `url`
-	Raft   string `yaml:"raft" json:"raft,omitempty"`     // host:port for Raft traffic between masters; by default :7401, or 127.0.0.1:7401 without `url`
-	HTTP   string `yaml:"http" json:"http,omitempty"`     // host:port of the web app, the API and the metrics; by default the port of `url`, or 127.0.0.1:8400
-	Gossip string `yaml:"gossip" json:"gossip,omitempty"` // host:port for gossip, over UDP and TCP; an empty listen address disables gossip
+	Sync   string `yaml:"sync"`   // host:port of the sync protocol, on masters and relays; by default :7400, or 127.0.0.1:7400 without `url`
+	Raft   string `yaml:"raft"`   // host:port for Raft traffic between masters; by default :7401, or 127.0.0.1:7401 without `url`
+	HTTP   string `yaml:"http"`   // host:port of the web app, the API and the metrics; by default the port of `url`, or 127.0.0.1:8400
+	Gossip string `yaml:"gossip"` // host:port for gossip, over UDP and TCP; an empty listen address disables gossip
 }
 
 // PeerAddresses are the host:port pairs at which other nodes reach a node.
 type PeerAddresses struct {
-	Sync   string `yaml:"sync" json:"sync,omitempty"`     // host:port at which other nodes reach `listen.sync`, if not at the host of `url`
-	Raft   string `yaml:"raft" json:"raft,omitempty"`     // host:port at which other masters reach `listen.raft`, if not at the host of `url`
-	Gossip string `yaml:"gossip" json:"gossip,omitempty"` // IP address and port at which other nodes reach `listen.gossip`
+	Sync   string `yaml:"sync"`   // host:port at which other nodes reach `listen.sync`, if not at the host of `url`
+	Raft   string `yaml:"raft"`   // host:port at which other masters reach `listen.raft`, if not at the host of `url`
+	Gossip string `yaml:"gossip"` // IP address and port at which other nodes reach `listen.gossip`
 }
 
 // Default returns the settings that apply where no file, environment variable or flag says otherwise.

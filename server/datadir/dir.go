@@ -73,8 +73,7 @@ type Identity struct {
 	Country   string     `json:"country,omitempty"`    // country of City
 
 	RecoveryKey string `json:"recovery_key,omitempty"` // the public key from init, for the first keyring
-
-	Network Network `json:"network,omitzero"` // defaults for the node's addresses
+	RaftAddress string `json:"raft_address,omitempty"` // masters only: the address that it joined with
 }
 
 // Errorf returns an error with code invalid about the file or directory named item.

@@ -2,6 +2,7 @@
 // master's files. The directory contains:
 //
 //	node.json             the node's identity; written last, so it marks the directory as complete
+//	tradepost.yaml        the node's settings
 //	ca.crt  ca.key        the cluster's CA; only masters have the key
 //	node.crt  node.key    the node's certificate and private key
 //	gossip.key            the gossip key that the node joined with

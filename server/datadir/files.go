@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"runtime"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -36,11 +35,22 @@ func ChownToDirOwner(s config.Settings, name string) error {
 		return err
 	}
 	uid, gid := platform.Owner(dir)
-	return filepath.WalkDir(s.Path(name), func(path string, _ fs.DirEntry, err error) error {
-		if err != nil {
-			return err
+	if uid == 0 {
+		return nil
+	}
+	root, err := os.OpenRoot(s.Dir) // the owner must not lead root out of the directory with a link
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	return fs.WalkDir(root.FS(), name, func(path string, _ fs.DirEntry, err error) error {
+		if err == nil {
+			err = root.Lchown(path, uid, gid)
 		}
-		return os.Lchown(path, uid, gid)
+		if errors.Is(err, fs.ErrNotExist) { // a running node has deleted it
+			return nil
+		}
+		return err
 	})
 }
 

@@ -23,7 +23,7 @@ func HoldUpgrade(dir string, hold bool) error {
 	}
 	path := filepath.Join(dir, upgrade.HoldFile)
 	if hold {
-		return atomicfile.Write(path, nil, 0o644)
+		return errors.Join(atomicfile.Write(path, nil, 0o644), ChownExisting(dir, upgrade.HoldFile))
 	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

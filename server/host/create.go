@@ -176,8 +176,7 @@ func install(h *Host, name string, r record, replaced *org, build func(*org) err
 	if err := build(o); err != nil {
 		return api.Org{}, err
 	}
-	// A restored backup or export must not default to the host's addresses, or to HTTP without TLS.
-	if err := cmp.Or(datadir.SaveNetwork(config.Settings{Dir: o.nodeDir()}), o.save(func(*record) {})); err != nil {
+	if err := o.save(func(*record) {}); err != nil {
 		return api.Org{}, err
 	}
 	if replaced != nil {

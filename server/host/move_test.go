@@ -278,8 +278,8 @@ func TestExport_CanBeRestored(t *testing.T) {
 	for range 2 { // active, then suspended
 		s, archive := newSettings(t), must(h.Export(ctx, "acme"))
 		check(t, errors.Join(transfer.Unpack(archive, s.Dir), transfer.Enable(s.Dir), archive.Close()))
-		if network := must(datadir.ReadIdentity(s.Dir)).Network; network != (datadir.Network{}) {
-			t.Errorf("the copy has the host's network settings: %+v", network)
+		if !datadir.Missing(s.Path(config.FileName)) {
+			t.Error("the copy has the host's settings")
 		}
 		must(recovery.Restore(ctx, s, s.Path(recovery.SnapshotFile), quiet))
 		c, _ := startNode(t, s)

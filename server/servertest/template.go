@@ -13,7 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/config"
-	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -56,7 +55,6 @@ func startFromTemplate(t testing.TB, s config.Settings, env config.Env, seed *Se
 		Must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, file.data, file.mode)))
 		Must(t, os.Truncate(path, file.size))
 	}
-	Must(t, datadir.SaveNetwork(s))
 	n := Start(t, s, WithEnv(env))
 	Eventually(t, n.App().Ready)
 	n.announceAddresses(t)
@@ -79,7 +77,7 @@ func template(t testing.TB, key templateKey) map[string]templateFile {
 	n.Stop()
 	dir, files := os.DirFS(n.Settings.Dir), map[string]templateFile{}
 	Must(t, fs.WalkDir(dir, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
+		if err != nil || entry.IsDir() || name == config.FileName {
 			return err
 		}
 		info, err := entry.Info()

@@ -131,7 +131,7 @@ Most commands send requests to a node. Its address and token come from, in order
   2. TRADEPOST_ADDR, TRADEPOST_TOKEN_FILE and TRADEPOST_CONTEXT
   3. the local node specified by TRADEPOST_CONFIG or TRADEPOST_DIR
   4. the current context (see "tradepost context")
-  5. the node in ./tradepost-data, or http://127.0.0.1:8400
+  5. the node in ./tradepost-data or /var/lib/tradepost, or http://127.0.0.1:8400
 
 A NODE argument is a node number, a site name or a host name.
 

@@ -19,6 +19,7 @@ type Process struct {
 	StderrTTY      bool                   // standard error is a terminal, so progress can be shown
 	LookupEnv      func(variable string) (string, bool)
 	ConfigDir      func() (string, error) // the user's configuration directory; nil if there is none
+	ServiceDir     string                 // the data directory of the system service; "" ignores the service
 	Now            func() time.Time
 
 	Open      func(name string) (File, error) // opens for reading

@@ -6,7 +6,9 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/pem"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/http"
 	"net/url"
@@ -26,28 +28,46 @@ func (c *Env) ConfigFile(flagValue string) string {
 }
 
 // NodeSettings returns the settings of the node on this machine, not yet validated. configFile and dir are
-// the values of --config and --dir, or "". The environment overrides the config file, which overrides the
-// settings saved in the data directory, which override the defaults.
+// the values of --config and --dir, or "". The environment overrides the files of [config.Load].
 func (c *Env) NodeSettings(configFile, dir string) (config.Settings, error) {
-	configFile = c.ConfigFile(configFile)
-	load := func(s config.Settings) (config.Settings, error) {
-		if configFile != "" {
-			if err := s.LoadFile(configFile); err != nil {
-				return s, err
-			}
-		}
-		s.LoadEnv(c.LookupEnv)
-		s.Dir = cmp.Or(dir, s.Dir)
-		return s, nil
-	}
-	s, err := load(config.Default()) // this first pass only determines the data directory
+	dir, err := c.ExplicitDir(configFile, dir)
 	if err != nil {
-		return s, err
+		return config.Default(), err
 	}
-	if id, err := datadir.ReadIdentity(s.Dir); err == nil { // if this fails, commands that need the node's identity report the error later
-		return load(id.Network.Defaults(configFile != ""))
+	dir = cmp.Or(dir, c.defaultDir())
+	s, err := config.Load(dir, c.ConfigFile(configFile))
+	s.LoadEnv(c.LookupEnv)
+	s.Dir = dir
+	return s, err
+}
+
+// ExplicitDir returns the data directory that --dir, the environment or --config selects, or "" if none does.
+func (c *Env) ExplicitDir(configFile, dir string) (_ string, err error) {
+	var s config.Settings
+	if file := c.ConfigFile(configFile); file != "" {
+		err = s.LoadFile(file)
 	}
-	return s, nil
+	s.LoadEnv(c.LookupEnv)
+	return cmp.Or(dir, s.Dir), err
+}
+
+// defaultDir returns ./tradepost-data, unless that is missing and this user can read the directory of the service.
+func (c *Env) defaultDir() string {
+	if dir := config.Default().Dir; datadir.PathExists(dir) || c.checkServiceDir() != nil {
+		return dir
+	}
+	return c.ServiceDir
+}
+
+func (c *Env) checkServiceDir() error {
+	if c.ServiceDir == "" {
+		return fs.ErrNotExist
+	}
+	d, err := c.Open(c.ServiceDir)
+	if err != nil {
+		return err
+	}
+	return d.Close()
 }
 
 // DataDir returns flagValue, the value of --dir, or the data directory of [Env.NodeSettings] if flagValue
@@ -141,6 +161,9 @@ func (c *Env) resolveTarget(useCurrentContext bool, localSettings func() (config
 	s, err := localSettings()
 	if err != nil {
 		return t, err
+	}
+	if t.addr+t.tokenFile == "" && !datadir.PathExists(s.Dir) && errors.Is(c.checkServiceDir(), fs.ErrPermission) {
+		return t, UsageError(c.ServiceDir, "this user cannot read the local node's token; run the command with sudo, or pass --context")
 	}
 	if t.addr == "" {
 		t.addr, t.certFile = localURL(s), s.WebCert

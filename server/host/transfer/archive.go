@@ -15,6 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
@@ -26,7 +27,8 @@ func Pack(ctx context.Context, w io.Writer, skip func(name string) bool, dirs ..
 	archive := tar.NewWriter(compressed)
 	for _, dir := range dirs {
 		err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
-			skipped := name == markerFile || name == datadir.BucketFile || strings.HasPrefix(name, "before-") || skip != nil && skip(name)
+			isLocal := name == markerFile || name == datadir.BucketFile || name == config.FileName
+			skipped := isLocal || strings.HasPrefix(name, "before-") || skip != nil && skip(name)
 			switch {
 			case err == nil && skipped && e.IsDir():
 				return fs.SkipDir

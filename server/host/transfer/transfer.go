@@ -5,7 +5,6 @@
 package transfer
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -133,27 +132,12 @@ func download(ctx context.Context, host *client.Client, m marker, resumed bool, 
 		err = Unpack(archive, s.Dir)
 	}
 	if err == nil {
-		err = setNetwork(s)
+		err = datadir.SaveSettings(s)
 	}
 	if err != nil {
 		return org, err
 	}
 	return host.Orgs().CommitMove(ctx, m.Org, move)
-}
-
-// setNetwork replaces the host's addresses in the disabled node.json.
-func setNetwork(s config.Settings) error {
-	var id datadir.Identity
-	path := s.Path(datadir.DisabledIdentityFile)
-	b, err := os.ReadFile(path)
-	if err = cmp.Or(err, json.Unmarshal(b, &id)); err != nil {
-		return err
-	}
-	id.Network = datadir.NetworkOf(s)
-	if b, err = json.MarshalIndent(id, "", "  "); err != nil {
-		return err
-	}
-	return atomicfile.Write(path, b, 0o600)
 }
 
 // In moves the stopped master in dir to a host. The directory is kept, but cannot start again unless the host refuses it.

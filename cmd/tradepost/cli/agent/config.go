@@ -1,10 +1,11 @@
 package agent
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -23,28 +24,28 @@ func configValidate(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "validate [FILE]",
 		Short: "Validate the configuration without starting a node",
-		Long: `Validate a config file as "tradepost serve" would, with environment variables and flags
-applied on top of it. An error names the invalid key and the line, variable or flag that
-set it.`,
-		Example: `  tradepost node config validate /etc/tradepost/tradepost.yaml`,
+		Long: `Validate the local node's configuration as "tradepost serve" would, with FILE as --config.
+An error names the invalid key and the line or variable that set it.`,
+		Example: `  sudo tradepost node config validate`,
 		Args:    cli.WantArgs("[FILE]"),
 	}
-	sf.register(cmd)
+	sf.registerConfigAndDir(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			sf.config = args[0]
 		}
-		s, _, err := settingsWithOrigins(c, &sf, cmd.Flags())
+		s, err := loadSettings(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
 		if err := s.CheckStart(); err != nil {
 			c.Note("The node would not start on this machine: %v", err)
 		}
-		if c.ConfigFile(sf.config) == "" {
-			c.Note("No config file specified; validated only environment variables and flags.")
+		files := s.SourceFiles()
+		if len(files) == 0 {
+			c.Note("There is no configuration file; validated only the environment variables.")
 		}
-		return cli.PrintDone(c, "valid", c.ConfigFile(sf.config))
+		return cli.PrintDone(c, "valid", strings.Join(files, ", "))
 	}
 	return cmd
 }
@@ -53,7 +54,7 @@ set it.`,
 type SettingOutput struct {
 	Key    string `json:"key"`
 	Value  any    `json:"value"`
-	Origin string `json:"origin"` // default, DIR/node.json, FILE:LINE, $VARIABLE or --flag
+	Origin string `json:"origin"` // default, FILE:LINE or $VARIABLE
 }
 
 func configShow(c *cli.Env) *cobra.Command {
@@ -62,16 +63,16 @@ func configShow(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show",
 		Short: "Show the effective configuration",
-		Long: `Show the configuration that "tradepost serve" would use with the given config file,
-environment variables and flags. The command does not contact a running node. The
-configuration never contains secrets, only the paths of the files that store them.`,
+		Long: `Show the configuration that "tradepost serve" would use with the present files and
+environment variables. The command does not contact a running node. The
+output contains no secrets.`,
 		Example: `  tradepost node config show --origin --config /etc/tradepost/tradepost.yaml`,
 		Args:    cli.WantArgs(),
 	}
-	sf.register(cmd)
-	cmd.Flags().BoolVar(&origin, "origin", false, "show the file and line, variable or flag that set each value")
+	sf.registerConfigAndDir(cmd)
+	cmd.Flags().BoolVar(&origin, "origin", false, "show the file and line or the variable that set each value")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		_, settings, err := settingsWithOrigins(c, &sf, cmd.Flags())
+		settings, err := settingsWithOrigins(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
@@ -103,37 +104,44 @@ func settingCell(v any) string {
 	return ""
 }
 
-// settingsWithOrigins is like loadSettings, but also returns the origin of each value. If a setting is
-// invalid, its origin is added to the error.
-func settingsWithOrigins(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (s config.Settings, outputs []SettingOutput, err error) {
-	var lines map[string]int
-	file := c.ConfigFile(sf.config)
-	if file != "" {
-		if lines, err = config.SettingLines(file); err != nil {
-			return s, nil, err
+// settingsWithOrigins returns the result of loadSettings, with the origin of each value.
+func settingsWithOrigins(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (outputs []SettingOutput, err error) {
+	s, err := loadSettings(c, sf, flags)
+	origins := originsOf(c, s, flags)
+	for _, setting := range s.List() {
+		outputs = append(outputs, SettingOutput{setting.Key, setting.Value(), cmp.Or(origins[setting.Key], "default")})
+	}
+	return outputs, err
+}
+
+// originsOf returns the flag, the variable, or the file and line that sets each key of s.
+func originsOf(c *cli.Env, s config.Settings, flags *pflag.FlagSet) map[string]string {
+	origins := map[string]string{}
+	for _, file := range s.SourceFiles() {
+		lines, _ := config.SettingLines(file) // loading the file reports the error
+		for key, line := range lines {
+			origins[key] = fmt.Sprintf("%s:%d", file, line)
 		}
 	}
-	s, err = loadSettings(c, sf, flags)
 	fieldFlags := flagsByField(&s)
-	defaults := config.Default()
-	defaultList := defaults.List()
-	for i, setting := range s.List() {
-		origin := "default"
+	for _, setting := range s.List() {
 		if name := fieldFlags[setting.Field].name; flags.Changed(name) {
-			origin = "--" + name
+			origins[setting.Key] = "--" + name
 		} else if _, set := c.LookupEnv(setting.EnvVar); set {
-			origin = "$" + setting.EnvVar
-		} else if line := lines[setting.Key]; line > 0 {
-			origin = fmt.Sprintf("%s:%d", file, line)
-		} else if err == nil && !reflect.DeepEqual(setting.Field, defaultList[i].Field) {
-			origin = s.Path("node.json")
+			origins[setting.Key] = "$" + setting.EnvVar
 		}
-		if e, ok := errors.AsType[*crm.Error](err); ok && e.Item == setting.Key {
+	}
+	return origins
+}
+
+// withOrigin adds the origin of a setting to an error about it.
+func withOrigin(c *cli.Env, s config.Settings, flags *pflag.FlagSet, err error) error {
+	if e, ok := errors.AsType[*crm.Error](err); ok {
+		if origin := originsOf(c, s, flags)[e.Item]; origin != "" {
 			e.Item += " (" + origin + ")"
 		}
-		outputs = append(outputs, SettingOutput{setting.Key, setting.Value(), origin})
 	}
-	return s, outputs, err
+	return err
 }
 
 // flagsByField maps a pointer to each field of s to the flag that sets it.

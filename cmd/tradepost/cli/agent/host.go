@@ -24,11 +24,7 @@ own subdomain of --url, and its own data, keys and users. Manage them with
   tradepost host --config /etc/tradepost/tradepost.yaml`,
 		Args: cli.WantArgs(),
 	}
-	sf.register(cmd)
-	for _, name := range []string{"gossip", "advertise-gossip", "relay"} {
-		cmd.Flags().Lookup(name).Hidden = true
-	}
-	cmd.Flags().Lookup("dir").Usage = "data directory of the host"
+	sf.register(cmd, "gossip", "advertise-gossip", "relay")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := loadSettings(c, &sf, cmd.Flags())
 		if err != nil {

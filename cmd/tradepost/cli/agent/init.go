@@ -50,7 +50,7 @@ away from the server.`,
   tradepost serve --dir /var/lib/tradepost`,
 		Args: cli.WantArgs(),
 	}
-	sf.register(cmd)
+	sf.register(cmd, "relay")
 	cmd.Flags().StringVar(&o.Site, "site", "", "site of the first master, such as hq")
 	cmd.Flags().StringVar(&o.Cluster, "cluster", "", "cluster ID (default: random)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -69,7 +69,7 @@ away from the server.`,
 		if err != nil {
 			return err
 		}
-		c.Note("Next: %s", sf.serveCommandLine(c, o.Settings.Dir, cmd.Flags()))
+		c.Note("Next: %s", startCommandLine(c, o.Settings))
 		return printIdentity(c, id, o.Settings.Dir, secret)
 	}
 	return cmd

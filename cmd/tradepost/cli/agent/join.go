@@ -52,7 +52,7 @@ the other masters can reach each other. If anything fails, fix it and repeat the
 		if err != nil {
 			return err
 		}
-		c.Note("Next: %s", sf.serveCommandLine(c, s.Dir, cmd.Flags()))
+		c.Note("Next: %s", startCommandLine(c, s))
 		return printIdentity(c, id, s.Dir, "")
 	}
 	return cmd

@@ -255,7 +255,7 @@ func orgMoveOut(c *cli.Env) *cobra.Command {
 as for "tradepost init". The host then forwards replicas to its sync address, and
 redirects browsers to --url. If the move is interrupted, repeat the command.`,
 		Example: `  tradepost org move out acme --dir /var/lib/tradepost --sync 203.0.113.7:7400`}
-	sf.register(cmd)
+	sf.registerConfigAndDir(cmd, addressFlags...)
 	cmd.RunE = withOrg(c, func(ctx context.Context, host *client.Client, name string, _ []string) error {
 		if !cmd.Flags().Changed("dir") && sf.config == "" {
 			return cli.UsageError("--dir", "give an empty directory for the master")
@@ -275,7 +275,7 @@ redirects browsers to --url. If the move is interrupted, repeat the command.`,
 			return err
 		}
 		c.Note("The host forwards replicas to %s. Start the master on its server, without the host's settings:", org.Move.Sync)
-		c.Note("  %s", sf.serveCommandLine(flagsOnly, s.Dir, cmd.Flags()))
+		c.Note("  %s", startCommandLine(c, s))
 		return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, "moved", name, "to the directory", s.Dir) })
 	})
 	return cmd

@@ -46,7 +46,7 @@ type restoreFlags struct {
 }
 
 func (rf *restoreFlags) register(cmd *cobra.Command) {
-	rf.settingsFlags.register(cmd)
+	rf.registerConfigAndDir(cmd, addressFlags...)
 	cmd.Flags().BoolVar(&rf.keysLost, cli.KeysLostFlag, false, "restore although field encryption keys are missing; their values stay unreadable")
 	cmd.Flags().BoolVar(&rf.ignoreRunningMasters, cli.IgnoreMastersFlag, false, cli.IgnoreMastersHelp)
 	cmd.Flags().BoolVar(&rf.discardNewer, cli.DiscardNewerFlag, false, cli.DiscardNewerHelp)
@@ -124,7 +124,7 @@ func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.
 	if err != nil {
 		return err
 	}
-	return finishRestore(c, s, result, rf.serveCommandLine(c, s.Dir, cmd.Flags()))
+	return finishRestore(c, s, result)
 }
 
 // votersLostFlag is the confirmation flag that raft recover requires.
@@ -139,8 +139,8 @@ func RaftRecoverCommand(c *cli.Env) *cobra.Command {
 		Short: "Recover a cluster that has permanently lost quorum",
 		Long: `Make the master in --dir the only master of its cluster, using the data that it has. Use
 this when a majority of the voters is permanently lost and a voter or a non-voting master
-survives. Stop that master first. It keeps its node identity; pass the flags that it ran
-with to this command and to "tradepost serve". An interrupted recovery has either changed
+survives. Stop that master first. It keeps its node identity and its settings,
+unless you pass new addresses. An interrupted recovery has either changed
 nothing, or is completed by the same command or by "tradepost serve".
 
 Warning: if you can bring back a majority of the voters, do that instead. The command is
@@ -153,7 +153,7 @@ the old masters in the meantime are lost. See docs/operations/backup.md.`,
   tradepost serve --dir /var/lib/tradepost`,
 		Args: cli.WantArgs(),
 	}
-	sf.register(cmd)
+	sf.registerConfigAndDir(cmd, addressFlags...)
 	cmd.Flags().BoolVar(&confirmed, votersLostFlag, false, "confirm that the voters are permanently lost and will never run again")
 	cmd.Flags().BoolVar(&ignoreRunningMasters, cli.IgnoreMastersFlag, false, cli.IgnoreMastersHelp)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -175,20 +175,18 @@ the old masters in the meantime are lost. See docs/operations/backup.md.`,
 		if err != nil {
 			return err
 		}
-		return finishRestore(c, s, result, sf.serveCommandLine(c, s.Dir, cmd.Flags()))
+		return finishRestore(c, s, result)
 	}
 	return cmd
 }
 
-// finishRestore saves the master's network addresses from s to node.json, then prints the result of the
-// restore and nextCommand, the command that the user should run next unless the master is hosted.
-func finishRestore(c *cli.Env, s config.Settings, result datadir.Restored, nextCommand string) error {
-	if err := datadir.SaveNetwork(s); err != nil {
-		return err
-	}
-	dir := s.Dir
+// finishRestore saves the master's settings unless it is hosted, and prints the result and the next command.
+func finishRestore(c *cli.Env, s config.Settings, result datadir.Restored) error {
+	dir, nextCommand := s.Dir, startCommandLine(c, s)
 	if name, ok := host.OrgOfDir(dir); ok {
 		nextCommand = "tradepost org resume " + name
+	} else if err := datadir.SaveSettings(s); err != nil {
+		return err
 	}
 	c.Note("Keep this output for your auditor. Document numbers skip ahead, because lost documents may have used some.")
 	c.Note("Next: %s", nextCommand)

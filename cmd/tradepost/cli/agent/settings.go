@@ -27,7 +27,8 @@ type stringSettingFlag struct {
 }
 
 var stringSettingFlags = []stringSettingFlag{
-	{"dir", "data directory of the node", func(s *config.Settings) *string { return &s.Dir }},
+	{"dir", "data directory (default: ./tradepost-data, or /var/lib/tradepost if only that exists)",
+		func(s *config.Settings) *string { return &s.Dir }},
 	{"http", "listen address for the web app and API", func(s *config.Settings) *string { return &s.Listen.HTTP }},
 	{"url", "public URL of this server, such as https://crm.example.com", func(s *config.Settings) *string { return &s.URL }},
 	{"web-cert", "TLS certificate chain file for --http; reloaded when it changes", func(s *config.Settings) *string { return &s.WebCert }},
@@ -57,33 +58,44 @@ var boolSettingFlags = []boolSettingFlag{
 	{"behind-proxy", "allow plain HTTP from other machines, for use behind a TLS proxy", func(s *config.Settings) *bool { return &s.BehindProxy }},
 }
 
-func (sf *settingsFlags) register(cmd *cobra.Command) {
-	f := cmd.Flags()
-	f.StringVar(&sf.config, "config", "", "YAML config file (default: $TRADEPOST_CONFIG)")
-	defaults := config.Default()
-	for _, s := range stringSettingFlags {
-		f.StringVar(s.field(&sf.values), s.name, *s.field(&defaults), s.help)
-	}
-	for _, s := range boolSettingFlags {
-		f.BoolVar(s.field(&sf.values), s.name, false, s.help)
-	}
-	cli.CompleteFlagChoices(cmd, "log-level", "debug", "info", "warn", "error")
-	cli.CompleteFlagChoices(cmd, "log-format", "text", "json")
+// addressFlags say where a master is reached. A command that moves a master to another machine needs them.
+var addressFlags = []string{"url", "http", "sync", "raft", "advertise-sync", "advertise-raft", "behind-proxy"}
+
+// register registers all flags except the named ones.
+func (sf *settingsFlags) register(cmd *cobra.Command, except ...string) {
+	sf.registerIf(cmd, func(name string) bool { return !slices.Contains(except, name) })
 }
 
-// registerConfigAndDir registers only --config and --dir, for commands that operate on an existing node.
-func (sf *settingsFlags) registerConfigAndDir(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&sf.config, "config", "", "YAML config file (default: $TRADEPOST_CONFIG)")
-	cmd.Flags().StringVar(&sf.values.Dir, "dir", config.Default().Dir, "data directory of the node")
+// registerConfigAndDir registers --config, --dir and the named flags, for commands that operate on an existing node.
+func (sf *settingsFlags) registerConfigAndDir(cmd *cobra.Command, others ...string) {
+	sf.registerIf(cmd, func(name string) bool { return name == "dir" || slices.Contains(others, name) })
+}
+
+func (sf *settingsFlags) registerIf(cmd *cobra.Command, wanted func(name string) bool) {
+	f := cmd.Flags()
+	f.StringVar(&sf.config, "config", "", "YAML file that overrides tradepost.yaml in --dir (default: $TRADEPOST_CONFIG)")
+	defaults := config.Default()
+	defaults.Dir = "" // it depends on the machine
+	for _, s := range stringSettingFlags {
+		if wanted(s.name) {
+			f.StringVar(s.field(&sf.values), s.name, *s.field(&defaults), s.help)
+		}
+	}
+	for _, s := range boolSettingFlags {
+		if wanted(s.name) {
+			f.BoolVar(s.field(&sf.values), s.name, false, s.help)
+		}
+	}
+	for key, values := range config.AllowedValues {
+		if name := strings.ReplaceAll(key, "_", "-"); f.Lookup(name) != nil {
+			cli.CompleteFlagChoices(cmd, name, values...)
+		}
+	}
 }
 
 // loadSettings applies the flags to [cli.Env.NodeSettings] and validates the result.
 func loadSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.Settings, error) {
-	dir := ""
-	if flags.Changed("dir") {
-		dir = sf.values.Dir
-	}
-	s, err := c.NodeSettings(sf.config, dir)
+	s, err := c.NodeSettings(sf.config, sf.values.Dir)
 	if err != nil {
 		return s, err
 	}
@@ -97,29 +109,24 @@ func loadSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.S
 			*f.field(&s) = *f.field(&sf.values)
 		}
 	}
-	return s, s.Validate()
+	return s, withOrigin(c, s, flags, s.Validate())
 }
 
-// persistedFlags are the flags whose values the data directory stores; see datadir.Network.
-var persistedFlags = []string{"http", "sync", "raft", "gossip", "url", "advertise-sync", "advertise-raft", "advertise-gossip"}
+// serveArgs returns the arguments that run a node whose settings are saved.
+func serveArgs(s config.Settings) []string {
+	args := []string{"serve", "--dir", s.Dir}
+	if s.ExtraFile != "" {
+		args = append(args, "--config", s.ExtraFile)
+	}
+	return args
+}
 
-// persistedFlagsWithoutConfig are the flags whose stored values apply only if no config file is used.
-var persistedFlagsWithoutConfig = []string{"relay", "web-cert", "web-key", "behind-proxy"}
-
-// serveCommandLine returns the command line that starts the node in dir. It repeats the settings flags
-// that the user passed, except those that the data directory stores.
-func (sf *settingsFlags) serveCommandLine(c *cli.Env, dir string, flags *pflag.FlagSet) string {
-	line := "tradepost serve --dir " + shellQuote(dir)
-	flags.Visit(func(f *pflag.Flag) {
-		switch {
-		case f.Name == "dir", slices.Contains(persistedFlags, f.Name):
-		case slices.Contains(persistedFlagsWithoutConfig, f.Name) && c.ConfigFile(sf.config) == "":
-		case slices.ContainsFunc(boolSettingFlags, func(s boolSettingFlag) bool { return s.name == f.Name }):
-			line += " --" + f.Name
-		case f.Name == "config", slices.ContainsFunc(stringSettingFlags, func(s stringSettingFlag) bool { return s.name == f.Name }):
-			line += " --" + f.Name + " " + shellQuote(f.Value.String())
-		}
-	})
+// startCommandLine returns the command line that starts a node whose settings are saved.
+func startCommandLine(c *cli.Env, s config.Settings) string {
+	line := "tradepost"
+	for _, arg := range serveArgs(s) {
+		line += " " + shellQuote(arg)
+	}
 	return line
 }
 
