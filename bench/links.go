@@ -26,7 +26,7 @@ func allLinks() (list []clustertest.Link) {
 	for _, kbps := range []float64{16, 64, 256, 2000} {
 		list = append(list, clustertest.Link{Kbps: kbps}, clustertest.Link{Kbps: kbps, Resets: true})
 	}
-	return append(list, slowestLink)
+	return append(list, slowestLink, clustertest.Link{Kbps: 64, HTTPS: true}, clustertest.Link{Kbps: 64, Resets: true, HTTPS: true})
 }
 
 func (b *bench) measureLinks(ctx context.Context) error {
@@ -35,6 +35,8 @@ func (b *bench) measureLinks(ctx context.Context) error {
 		formatThousands(float64(b.linkWork.Records)), formatThousands(float64(b.linkWork.Edits)), float64(b.linkWork.FileBytes)/1e6)
 	b.note("links: bytes are all traffic in both directions, with TLS and without TCP/IP headers, against the same work at " +
 		"unlimited speed; time is against that work's bytes in the busier direction ÷ rate + 10 round trips")
+	b.note("links: over HTTPS, the sync port is blocked and the master has a certificate from the cluster's web CA; " +
+		"the comparison is still with the sync port")
 	var errs []error
 	for i, measure := range []func(context.Context) error{b.measureLinkMatrix, b.measureEditBesideFile, b.measureIdleTraffic} {
 		if b.selected([]string{opLink, opEditBesideFile, opIdle}[i]) {
@@ -76,6 +78,9 @@ func linkRow(link clustertest.Link, t, clean clustertest.Transfer) row {
 	switch {
 	case link == slowestLink:
 		r.goal, r.goalMet = "finishes", true // otherwise the trial returns an error
+	case link.HTTPS:
+		r.budget, r.met = "finishes", true // otherwise the trial returns an error
+		r.goal, r.goalMet = within(1.5, 2)
 	case link.Resets:
 		r.budget, r.met = within(1.5, 2)
 		r.goal, r.goalMet = within(1.15, 1.3)

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -53,6 +54,12 @@ func (m *membership) NewToken(g auth.JoinGrant) (joinString auth.JoinString, op 
 		joinString.Endpoints = members.MasterAddresses(raftnode.NodeOf(leader))
 		if i := slices.Index(joinString.Endpoints, members.Nodes[m.node].SyncAddr); i >= 0 {
 			joinString.Endpoints[i] = m.cfg.SyncAddress // a master that has just moved has not yet updated its record
+		}
+		if g.Role.AssignedRole() == auth.RoleReplica { // a master must reach the others' ports
+			joinString.MasterURLs = members.MasterURLs()
+			if strings.HasPrefix(m.cfg.URL, "https://") {
+				joinString.MasterURLs[m.cfg.SyncAddress] = m.cfg.URL
+			}
 		}
 		joinString.Endpoints = joinString.Endpoints[:min(len(joinString.Endpoints), 16)]
 		if n, ok := members.ReplicaOf(g.Site); ok && g.Role.AssignedRole() == auth.RoleReplica {

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -19,6 +20,18 @@ func (r *Replica) Membership() (membership *serving.Membership, err error) {
 // Upstreams returns the upstream addresses without duplicates: the configured ones, then those from the
 // last Welcome, then those in the membership records.
 func (r *Replica) Upstreams() []string { return r.dialer.addresses() }
+
+// MasterURLs returns the masters' HTTPS URLs by sync address, from the membership records.
+func (r *Replica) MasterURLs() (urls map[string]string, err error) {
+	err = r.files.base.View(func(tx *store.Tx) error {
+		membership, err := r.files.members.At(tx)
+		if err == nil {
+			urls = membership.MasterURLs()
+		}
+		return err
+	})
+	return urls, err
+}
 
 // VerifyUpstream accepts a master, or a relay that the membership records allow to serve this node. Until the
 // node has those records, it accepts a relay at a configured address. A refusal has code forbidden.

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/flow"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -47,25 +48,25 @@ func (d *dialer) addresses() []string {
 
 // dial opens a transport to a node that serves replicas. The transport has a [flow.Conn] with the given timeout.
 func (d *dialer) dial(ctx context.Context, addr string, config *tls.Config, timeout time.Duration) (net.Conn, error) {
-	dialCtx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	raw, err := d.cfg.Dial(dialCtx, addr)
+	if config == nil {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		raw, err := d.cfg.Dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		return flow.Watch(raw, timeout), nil
+	}
+	c, err := peer.Connect(ctx, d.cfg.Dial, addr, config, timeout)
 	if err != nil {
 		return nil, err
-	}
-	if raw = flow.Watch(raw, timeout); config == nil {
-		return raw, nil
-	}
-	c := tls.Client(raw, config)
-	if err := c.HandshakeContext(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("tls: %w", err), raw.Close())
 	}
 	id, err := auth.PeerIdentity(c.ConnectionState())
 	if err == nil {
 		err = d.verify(id, addr)
 	}
 	if err != nil {
-		return nil, errors.Join(err, raw.Close())
+		return nil, errors.Join(err, c.NetConn().Close())
 	}
 	return c, nil
 }

@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
@@ -54,6 +53,7 @@ func newLockedRenewer(s config.Settings, env config.Env) (*nodecert.Renewer, err
 		return nil, err
 	}
 	cert, err := auth.LoadNodeCert(s.Dir, ca)
-	upstreams := func() (string, []string) { return "", slices.Concat(s.Masters, id.Masters) }
+	upstreams := func() (string, []string) { return "", id.Upstreams(s) }
+	env.Dial = id.Dialer(s, env.Dial).Dial
 	return &nodecert.Renewer{Cert: cert, CA: ca, Dir: s.Dir, Env: env, Latest: env.Now, Upstreams: upstreams}, err
 }

@@ -58,6 +58,7 @@ func Join(ctx context.Context, s config.Settings, joinString string, env config.
 	if role.AssignedRole() == auth.RoleMaster {
 		req.Raft = s.Advertised().Raft
 	}
+	env.Dial = datadir.Identity{MasterURLs: parsed.MasterURLs}.Dialer(s, env.Dial).Dial
 	resp, err := joinAnyMaster(ctx, parsed.Endpoints, auth.PinnedTLS(parsed.CAPin, env.Now, auth.ALPNJoin), req, env)
 	if err != nil {
 		return datadir.Identity{}, err
@@ -66,7 +67,7 @@ func Join(ctx context.Context, s config.Settings, joinString string, env config.
 	if err != nil {
 		return datadir.Identity{}, fmt.Errorf("join: invalid certificate from the master: %w", err)
 	}
-	return writeJoinedNodeFiles(s, role.AssignedRole(), resp, nodeCert, env)
+	return writeJoinedNodeFiles(s, parsed, resp, nodeCert, env)
 }
 
 const (
@@ -139,16 +140,17 @@ func sendJoin(ctx context.Context, addr string, cfg *tls.Config, req *syncproto.
 	return nil, fmt.Errorf("unexpected %s frame from the master", f.Kind())
 }
 
-func writeJoinedNodeFiles(s config.Settings, role auth.Role, resp *syncproto.Joined, nodeCert *auth.NodeCert, env config.Env) (datadir.Identity, error) {
+func writeJoinedNodeFiles(s config.Settings, j auth.JoinString, resp *syncproto.Joined, nodeCert *auth.NodeCert, env config.Env) (datadir.Identity, error) {
 	dir := s.Dir
 	id := datadir.Identity{
-		Cluster: resp.Cluster,
-		Role:    role,
-		Site:    resp.Site,
-		Node:    resp.Node,
-		Masters: resp.Masters,
-		City:    s.City,
-		Country: s.Country,
+		Cluster:    resp.Cluster,
+		Role:       j.Role.AssignedRole(),
+		Site:       resp.Site,
+		Node:       resp.Node,
+		Masters:    resp.Masters,
+		MasterURLs: j.MasterURLs,
+		City:       s.City,
+		Country:    s.Country,
 	}
 	if id.Role == auth.RoleMaster {
 		id.RaftAddress = s.Advertised().Raft

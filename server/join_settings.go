@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/tunnel"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
@@ -23,6 +24,9 @@ func JoinSettings(s config.Settings, joinString string, env config.Env) (config.
 	}
 	if s.URL != "" && token.URL != "" && s.NodeURL() != token.URL {
 		return s, config.Invalid("url", "the token is for %s; leave out --url, or repeat `tradepost node add` with --url %s", token.URL, s.URL)
+	}
+	for _, url := range token.MasterURLs { // a service does not inherit the environment
+		s.Proxy = cmp.Or(s.Proxy, tunnel.EnvironmentProxy(url))
 	}
 	s.Relay, s.URL = token.Role == auth.RoleRelay, cmp.Or(token.URL, s.URL)
 	return s, nil

@@ -55,6 +55,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/internal/traffic"
+	"github.com/tradepost-crm/tradepost/internal/tunnel"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -119,6 +120,8 @@ type Node struct {
 	fleetSync          fleetSync
 	syncMonitor        *monitor.Replica // replicas only
 	traffic            *traffic.Counter // with other nodes; replicas only
+	dialer             *tunnel.Dialer   // replicas only
+	tunnels            *tunnel.Listener // masters with an HTTPS URL only
 	siteMonitor        *monitor.Master  // masters only
 	streams            peer.Server      // of the exchanges on the sync port
 	offers             offerStore       // masters only
@@ -160,7 +163,8 @@ func openWithKeys(s config.Settings, env config.Env, keys *keystore.Store) (*Nod
 	n.offers.now, n.offers.offers = n.env.Now, map[crm.NodeID]offer{}
 	if id.Role != auth.RoleMaster {
 		n.traffic = new(traffic.Counter)
-		n.env.Dial = n.traffic.Dialer(env.Dial)
+		n.dialer = id.Dialer(s, n.traffic.Dialer(env.Dial))
+		n.env.Dial = n.dialer.Dial
 	}
 	if !env.Hosted {
 		n.registry.MustRegister(ProcessMetrics(s.Dir)...)
@@ -379,7 +383,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 		}
 	} else {
 		loops = append(loops, n.replica.Run, n.lease.Run, accessChecker{n}.Run, n.syncMonitor.Run, offerSender{n}.Run, n.reports.RunAtBranch)
-		loops = append(loops, clockKeeper{n}.followMasters)
+		loops = append(loops, clockKeeper{n}.followMasters, masterURLWatcher{n}.Run)
 	}
 	loops = append(loops, n.renewer.Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run, n.blobs.Run)
 	loops = append(loops, n.scrubbers()...)

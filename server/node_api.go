@@ -97,6 +97,7 @@ func (n *Node) apiConfig() httpapi.Config {
 	}
 	c.Fleet.CA = n.master.CA()
 	c.Masters = operator{n.master, n}
+	c.Tunnels = n.tunnels
 	c.Recovery = n.dataRecovery()
 	c.Fleet.NewJoinToken, c.Thaw = n.newJoinToken, n.master.Thaw
 	c.Backups = &httpapi.Backups{Write: n.WriteSnapshot, Announce: n.announceBackup, Scheduler: n.backups}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/internal/gossip"
+	"github.com/tradepost-crm/tradepost/internal/tunnel"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
@@ -79,7 +80,7 @@ func (n *Node) gossipSeeds() []string {
 	}
 	var out []string
 	for _, addr := range slices.Concat(n.settings.Masters, n.id.Masters) {
-		if host, _, err := net.SplitHostPort(addr); err == nil {
+		if host, _, err := net.SplitHostPort(addr); err == nil && !tunnel.IsURL(addr) {
 			out = append(out, net.JoinHostPort(host, port))
 		}
 	}

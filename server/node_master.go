@@ -34,13 +34,12 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 	if err != nil {
 		return err
 	}
-	listen := map[string]string{master.ListenSync: n.settings.Listeners().Sync, master.ListenRaft: n.settings.Listeners().Raft}
 	n.master, err = master.Open(master.Config{
 		Business:          rule.Business{SigningKey: revocationKey},
 		JoinedRaftAddress: n.id.RaftAddress, OnDemand: n.env.Hosted, GrowBytes: n.env.GrowBytes,
 
 		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.settings.Country,
-		Listen: func(kind string) (net.Listener, error) { return n.env.Listen(listen[kind]) }, Dial: n.env.Dial,
+		Listen: masterPorts{n}.listen, Dial: n.env.Dial,
 
 		SyncAddress: n.settings.Advertised().Sync,
 		RaftAddress: n.settings.Advertised().Raft,

@@ -98,7 +98,9 @@ func (n *Node) masterAddrs() []string {
 			out = append(out, m.SyncAddr)
 		}
 	}
-	for _, addr := range slices.Concat(n.settings.Masters, n.id.Masters) {
+	id := n.id
+	id.MasterURLs = n.dialer.URLs()
+	for _, addr := range id.Upstreams(n.settings) {
 		if !slices.Contains(out, addr) {
 			out = append(out, addr)
 		}

@@ -3,8 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"errors"
 	"net"
 	"time"
 
@@ -13,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/internal/flow"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -50,17 +48,7 @@ func (n *Node) ProbeWAN(ctx context.Context) error {
 const probeTimeout = 15 * time.Second
 
 func (n *Node) dialProbe(ctx context.Context, addr string) (net.Conn, error) {
-	dialCtx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	raw, err := n.env.Dial(dialCtx, addr)
-	if err != nil {
-		return nil, err
-	}
-	c := tls.Client(flow.Watch(raw, probeTimeout), auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNProbe))
-	if err := c.HandshakeContext(ctx); err != nil {
-		return nil, errors.Join(err, raw.Close())
-	}
-	return c, nil
+	return peer.Connect(ctx, n.env.Dial, addr, auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNProbe), probeTimeout)
 }
 
 // locations returns the locations of nodes and sites. A node's location is its own city, or else its

@@ -47,7 +47,7 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 		fillReplicaStatus(&s, r)
 		s.Sync, s.Traffic = n.syncMonitor.Status(), n.syncMonitor.TrafficDays()
 		s.SealedKeys = n.sealedKeys.Status()
-		s.Relay = n.relayStatus(r.Relay)
+		s.Relay, s.Tunnel = n.relayStatus(r.Relay), n.dialer.TunnelURL(r.Master)
 		if encDir, err := fscrypt.Find(n.settings.Dir, nil); encDir != nil && err == nil {
 			s.DiskEncryption = encDir.KeyID().String()
 		}

@@ -90,7 +90,8 @@ func joinGrant(in api.NewNode) (g auth.JoinGrant, err error) {
 func isLocalOnly(j auth.JoinString) bool {
 	return !slices.ContainsFunc(j.Endpoints, func(addr string) bool {
 		host, _, _ := net.SplitHostPort(addr)
-		return !nodeurl.IsLoopbackHost(host)
+		url := j.MasterURLs[addr]
+		return !nodeurl.IsLoopbackHost(host) || url != "" && !nodeurl.IsLoopback(url)
 	})
 }
 

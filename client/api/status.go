@@ -86,6 +86,7 @@ type ReplicaStatus struct {
 
 	Connected               bool              `json:"connected"`
 	Master                  string            `json:"master,omitempty"`           // address of the current or most recent upstream master or relay
+	Tunnel                  string            `json:"tunnel,omitempty"`           // the master's URL, if the node syncs through it instead of the sync port
 	Candidates              []CandidateStatus `json:"candidates,omitempty"`       // masters and relays that may serve this node
 	UpstreamChanges         int               `json:"upstream_changes,omitempty"` // switches to a nearer upstream since the node started
 	Relay                   *RelayStatus      `json:"relay,omitempty"`            // nil if this node is not a relay

@@ -90,6 +90,8 @@ func TrimJoinCommand(text string) string {
 //	 then for each endpoint: 1 length, 1 to 255; that many bytes of host:port
 //	 then for each setting that is not empty, in the order of the fields from Role:
 //	  1 index, 1 length, 1 to 255; that many bytes
+//	 then for each endpoint that has a URL, in order:
+//	  1 128 + the endpoint's index, 1 length, 1 to 255; that many bytes
 //
 //	checksum: the first 4 bytes of SHA-256("tpj" version "." ‖ payload)
 //
@@ -98,6 +100,9 @@ type JoinString struct {
 	Endpoints []string // host:port of masters, in the order to try; 1 to 16, each at most 255 bytes of printable ASCII
 	Token     JoinToken
 	CAPin     [sha256.Size]byte // see Pin
+
+	// MasterURLs has the HTTPS URLs of the endpoints that have one, each at most 255 bytes. Other keys are not encoded.
+	MasterURLs map[string]string
 
 	// Settings of the new node, each at most 255 bytes. The masters enforce Role and URL from their own record.
 	Role          Role
@@ -117,7 +122,8 @@ const (
 	joinFixedSize    = 53 // bytes of payload before the endpoints
 	maxEndpoints     = 16
 	maxEndpointLen   = 255
-	maxJoinLength    = 8 << 10 // characters, including white space
+	firstURLIndex    = 128
+	maxJoinLength    = 16 << 10 // characters, including white space
 )
 
 var joinBase64 = base64.RawURLEncoding.Strict()
@@ -140,11 +146,13 @@ func (j JoinString) Encode() (string, error) {
 		payload = append(payload, endpoint...)
 	}
 	for i, value := range j.settings() {
-		if len(*value) > math.MaxUint8 {
-			return "", newError(CodeJoinStringInvalid, "%.40q is too long for a join token: use at most 255 bytes", *value)
+		if payload, err = appendOptional(payload, i, *value); err != nil {
+			return "", err
 		}
-		if *value != "" {
-			payload = append(append(payload, byte(i), byte(len(*value))), *value...)
+	}
+	for i, endpoint := range j.Endpoints {
+		if payload, err = appendOptional(payload, firstURLIndex+i, j.MasterURLs[endpoint]); err != nil {
+			return "", err
 		}
 	}
 	prefix := joinScheme + strconv.Itoa(joinVersion) + "."
@@ -215,12 +223,35 @@ func parseJoinPayload(p []byte) (j JoinString, ok bool) {
 		rest = rest[n:]
 	}
 	for i, value := range j.settings() {
-		if len(rest) > 2 && int(rest[0]) == i && rest[1] > 0 && len(rest) >= 2+int(rest[1]) {
-			n := 2 + int(rest[1])
-			*value, rest = string(rest[2:n]), rest[n:]
+		*value, rest = cutOptional(rest, i)
+	}
+	urls := map[string]string{}
+	for i, endpoint := range j.Endpoints {
+		if url, after := cutOptional(rest, firstURLIndex+i); url != "" {
+			urls[endpoint], j.MasterURLs, rest = url, urls, after
 		}
 	}
 	return j, len(rest) == 0
+}
+
+// appendOptional appends a value with its index and length, unless it is empty.
+func appendOptional(payload []byte, index int, value string) ([]byte, error) {
+	if len(value) > math.MaxUint8 {
+		return nil, newError(CodeJoinStringInvalid, "%.40q is too long for a join token: use at most 255 bytes", value)
+	}
+	if value == "" {
+		return payload, nil
+	}
+	return append(append(payload, byte(index), byte(len(value))), value...), nil
+}
+
+// cutOptional reverses appendOptional, if p starts with the index.
+func cutOptional(p []byte, index int) (value string, rest []byte) {
+	if len(p) <= 2 || int(p[0]) != index || p[1] == 0 || len(p) < 2+int(p[1]) {
+		return "", p
+	}
+	n := 2 + int(p[1])
+	return string(p[2:n]), p[n:]
 }
 
 func (j JoinString) validate() error {

@@ -222,3 +222,13 @@ func checkJoinRoundTrip(t *testing.T, text string) {
 		t.Fatalf("%q was read as %q (%v)", text, encoded, err)
 	}
 }
+
+func TestJoinString_CarriesTheMastersURLs(t *testing.T) {
+	j := sampleJoin()
+	j.Endpoints, j.URL = []string{"a:7400", "b:7400", "c:7400"}, "https://lisbon.internal"
+	j.MasterURLs = map[string]string{"a:7400": "https://a.example.com", "c:7400": "https://c.example.com:8443"}
+	text, err := j.Encode()
+	if parsed, parseErr := ParseJoinString(text); err != nil || !reflect.DeepEqual(parsed, j) {
+		t.Errorf("got %+v, %v, %v; want %+v", parsed, err, parseErr, j)
+	}
+}

@@ -25,6 +25,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/internal/s3"
+	"github.com/tradepost-crm/tradepost/internal/tunnel"
 )
 
 var serviceAccountName = regexp.MustCompile(`^[a-z0-9-]+$`)
@@ -40,7 +41,7 @@ type Settings struct {
 	Listen    Addresses     `yaml:"listen"`    // only those that are set; see Listeners
 	Advertise PeerAddresses `yaml:"advertise"` // only those that are set; see Advertised
 
-	Masters        []string `yaml:"masters"`         // sync addresses of masters and relays to try, in addition to those learned when joining
+	Masters        []string `yaml:"masters"`         // URLs of masters, or sync addresses of masters and relays, to try besides the known ones
 	Relay          bool     `yaml:"relay"`           // makes a replica serve other replicas at its sync address
 	City           string   `yaml:"city"`            // location shown with the node
 	Country        string   `yaml:"country"`         // ISO 3166 code of the city's country
@@ -53,6 +54,9 @@ type Settings struct {
 	BehindProxy    bool     `yaml:"behind_proxy"`    // allows plain HTTP on a non-loopback address, because a reverse proxy terminates TLS
 	TrustedProxies []string `yaml:"trusted_proxies"` // addresses or networks of remote proxies that are trusted to report the client address
 
+	// the HTTP proxy through which a replica reaches the masters' URLs, as `http://USER:PASSWORD@HOST:PORT`; by default,
+	// HTTPS_PROXY and NO_PROXY apply
+	Proxy string `yaml:"proxy"`
 	// private networks that the node may connect to for URLs in settings and records, such as 10.2.0.0/16
 	EgressAllow []string `yaml:"egress_allow"`
 	// the TPM 2.0 device or socket that unlocks a replica's keys after a restart, if it exists; `off` uses none
@@ -216,6 +220,9 @@ func (s *Settings) Validate() error {
 	}
 	if err := s.WAN.Validate(); err != nil {
 		return Invalid("wan", "%v", err)
+	}
+	if _, err := tunnel.ParseProxy(s.Proxy); err != nil && s.Proxy != "" {
+		return Invalid("proxy", "%v; join takes it from HTTPS_PROXY", err)
 	}
 	if s.TPM != TPMOff && !strings.HasPrefix(s.TPM, "/") {
 		return Invalid("tpm", "got %q; must be an absolute path, or off", s.TPM)

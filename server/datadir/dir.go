@@ -72,6 +72,9 @@ type Identity struct {
 	City      string     `json:"city,omitempty"`       // from init or join; used if the settings have no city
 	Country   string     `json:"country,omitempty"`    // country of City
 
+	// MasterURLs has the masters' HTTPS URLs by sync address. Only a replica has them, and it keeps them up to date.
+	MasterURLs map[string]string `json:"master_urls,omitempty"`
+
 	RecoveryKey string `json:"recovery_key,omitempty"` // the public key from init, for the first keyring
 	RaftAddress string `json:"raft_address,omitempty"` // masters only: the address that it joined with
 }

@@ -8,7 +8,7 @@ var Allowlists = map[string]string{
 	"machine/settings.json": "dir listen.* advertise.* masters city country " +
 		"log_level log_format *.every sign_in.idle_timeout sign_in.max_age",
 	"machine/checks.json": "check severity detail remedy",
-	"node/status.json": "role site city cluster version gossip_key as_of backup_at raft.* master candidates.address " +
+	"node/status.json": "role site city cluster version gossip_key as_of backup_at raft.* master tunnel candidates.address " +
 		"sealed_keys.lock_id relay.address code problems.code lease.state lease.warning outbox.oldest sync.* traffic.date diverged_since",
 	"node/nodes.json": "id site role status city *_address state since frozen_since thawed version services.* sync.* " +
 		"health.sync.* health.traffic.date health.version health.upstream health.last_error " +

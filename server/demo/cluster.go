@@ -190,6 +190,9 @@ func (c *Cluster) memberSettings(m *Member, n int) config.Settings {
 	if c.opts.SignInLinks {
 		s.SignIn.IdleTimeout = s.SignIn.MaxAge // demo users have no password to sign in again with
 	}
+	if c.opts.HTTPSOnly && m.Role == auth.RoleMaster {
+		s.URL, s.BehindProxy = "https://"+m.Name+wanHTTPPort, false
+	}
 	if c.opts.Configure != nil {
 		c.opts.Configure(&s)
 	}

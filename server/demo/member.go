@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,7 +45,13 @@ type Member struct {
 func (m *Member) env(h *simnet.Host) config.Env {
 	env := m.c.env
 	env.Protocol = m.protocol
-	env.Dial = h.Dial
+	env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		if m.c.opts.HTTPSOnly && m.Role != auth.RoleMaster && !strings.HasSuffix(addr, wanHTTPPort) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		return h.Dial(ctx, addr)
+	}
 	env.Listen = func(addr string) (net.Listener, error) {
 		_, port, err := net.SplitHostPort(addr)
 		if err != nil {

@@ -44,6 +44,8 @@ type Options struct {
 	Progress    func(accounts int) // called concurrently with the number of sample accounts loaded so far; may be nil
 	Virtual     bool               // runs in a synctest bubble, and opens no port outside the simulated WAN
 
+	HTTPSOnly bool // with Virtual: the masters serve HTTPS, and a firewall drops the branches' connections to other ports
+
 	Clients       []string      // cities in which Run generates a [Load]
 	ProbeInterval time.Duration // interval between each node's WAN probes; 0: only on request
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -63,7 +62,8 @@ func WithKeysFromMasters(ctx context.Context, s config.Settings, id datadir.Iden
 		return err
 	}
 	var failures []string
-	for _, addr := range slices.Compact(slices.Concat(s.Masters, id.Masters)) {
+	env.Dial = id.Dialer(s, env.Dial).Dial
+	for _, addr := range id.Upstreams(s) {
 		ring, err := nodecert.FetchDiskKeys(ctx, env, addr, cert, ca)
 		if err == nil && len(ring.Roots()) > 0 {
 			if err = use(ring); err == nil {

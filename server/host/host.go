@@ -33,6 +33,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/internal/tunnel"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -55,6 +56,7 @@ type Host struct {
 	opening  chan struct{} // semaphore; opening an organization is processor-bound
 
 	web, sync, raft net.Listener
+	tunnels         *tunnel.Listener // the same as sync
 
 	mu           sync.RWMutex // protects the maps
 	orgs         map[string]*org
@@ -140,6 +142,8 @@ func (h *Host) listen() (err error) {
 			*port.addr = (*port.into).Addr().String()
 		}
 	}
+	h.tunnels = tunnel.Listen(h.sync, nil)
+	h.sync = h.tunnels
 	_, port, _ := net.SplitHostPort(s.Listen.HTTP)
 	if h.base, err = url.Parse(cmp.Or(s.URL, "http://localhost:"+port)); err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/internal/peer"
+	"github.com/tradepost-crm/tradepost/internal/tunnel"
 	"github.com/tradepost-crm/tradepost/master"
 )
 
@@ -59,7 +60,7 @@ func (h *Host) routeNode(ctx context.Context, c net.Conn, kind string) (taken bo
 		defer o.forwarded.Release(1)
 		defer context.AfterFunc(o.removed, func() { c.Close() })()
 		if target, err := h.env.Dial(ctx, s.Move.Sync); err == nil {
-			splice(c, target)
+			tunnel.Splice(ctx, c, target)
 		}
 		return false
 	}
@@ -71,18 +72,6 @@ func (h *Host) routeNode(ctx context.Context, c net.Conn, kind string) (taken bo
 		}
 	})
 	return taken
-}
-
-// splice copies in both directions until one side ends, and closes both.
-func splice(a, b net.Conn) {
-	var wg sync.WaitGroup
-	for from, to := range map[net.Conn]net.Conn{a: b, b: a} {
-		wg.Go(func() {
-			_, _ = io.Copy(to, from)
-			to.Close()
-		})
-	}
-	wg.Wait()
 }
 
 // readServerName returns the server name in c's ClientHello, or "", and a connection that repeats the bytes read.

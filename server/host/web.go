@@ -18,6 +18,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/tunnel"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
@@ -68,6 +69,10 @@ func (h *Host) serveOrg(w http.ResponseWriter, r *http.Request, name string) err
 	if err := o.awaitTurn(r.Context()); err != nil {
 		h.metrics.requests.WithLabelValues(name, "rate_limited").Inc()
 		return err
+	}
+	if r.URL.Path == tunnel.Path && o.status().State == api.OrgMoved { // routeNode forwards its replicas
+		h.tunnels.ServeHTTP(w, r)
+		return nil
 	}
 	err = o.use(r.Context(), func(in *instance) {
 		h.metrics.requests.WithLabelValues(name, "served").Inc()

@@ -29,6 +29,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
+	"github.com/tradepost-crm/tradepost/internal/tunnel"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
@@ -81,6 +82,8 @@ type Config struct {
 
 	Version    string   // the release that the MCP endpoint reports
 	MCPWriters []string // names of the service accounts that may use the MCP write tools
+
+	Tunnels *tunnel.Listener // accepts replicas that cannot reach the sync port; may be nil
 
 	Web         fs.FS  // the web app's files; nil: no web app
 	PortalColor string // the customer portal's color, such as #1864ab; "": the default

@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/tunnel"
 )
 
 // Server timeouts.
@@ -93,6 +94,9 @@ func New(cfg Config) (*Server, error) {
 		r.limits = s.concurrency.forRoute(&r)
 		s.mux.Handle(r.method+" "+r.prefix+r.path, s.withMiddleware(&r))
 	}
+	if cfg.Tunnels != nil { // not a route: the sync listener authenticates and limits its connections, also during a drain
+		s.mux.Handle("GET "+tunnel.Path, cfg.Tunnels)
+	}
 	s.mux.Handle("/", s.withMiddleware(new(webPage("other other", app.AuditDenials, s.unmatchedRoute))))
 	return s, nil
 }
@@ -128,7 +132,7 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 // Serve is like [Server.Run] for any handler.
 func Serve(ctx context.Context, ln net.Listener, h http.Handler, log *slog.Logger) error {
 	server := &http.Server{Handler: h, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
-		IdleTimeout: idleTimeout, MaxHeaderBytes: api.MaxHeaderBytes, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
+		IdleTimeout: idleTimeout, MaxHeaderBytes: api.MaxHeaderBytes, ErrorLog: slog.NewLogLogger(serverLog{log.Handler()}, slog.LevelWarn)}
 	serveErr := make(chan error, 1)
 	var serving sync.WaitGroup
 	serving.Go(func() { serveErr <- server.Serve(ln) })
@@ -144,6 +148,16 @@ func Serve(ctx context.Context, ln net.Listener, h http.Handler, log *slog.Logge
 		return errors.Join(fmt.Errorf("httpapi: stop %s: %w", ln.Addr(), err), server.Close())
 	}
 	return nil
+}
+
+// A serverLog omits connections that close before their TLS handshake. Replicas and load balancers open them as probes.
+type serverLog struct{ slog.Handler }
+
+func (l serverLog) Handle(ctx context.Context, r slog.Record) error {
+	if strings.HasPrefix(r.Message, "http: TLS handshake error") && strings.HasSuffix(r.Message, ": EOF") {
+		return nil
+	}
+	return l.Handler.Handle(ctx, r)
 }
 
 func (s *Server) stopStreams() { s.stopOnce.Do(func() { close(s.stopping) }) }

@@ -140,6 +140,9 @@ func checkMemory() Finding {
 
 // pathMTU returns the path MTU of a connection in bytes, or 0 if it is unknown.
 func pathMTU(conn net.Conn) int {
+	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		conn = wrapper.NetConn()
+	}
 	c, ok := conn.(syscall.Conn)
 	if !ok {
 		return 0

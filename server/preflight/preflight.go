@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/peer"
+	"github.com/tradepost-crm/tradepost/internal/tunnel"
 )
 
 // Severity classifies a [Finding].
@@ -49,7 +51,7 @@ type Machine struct {
 	Certificates []string  // PEM files
 	Now          time.Time // the time at which the certificates must be valid
 
-	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	Dial peer.DialFunc
 }
 
 // WorstSeverity returns the worst severity in list, or Good if list is empty.
@@ -189,19 +191,25 @@ func (m Machine) checkLinks(ctx context.Context) []Finding {
 // checkLink checks that address accepts connections, and reports the path MTU.
 func (m Machine) checkLink(ctx context.Context, address string) Finding {
 	check := "link to " + address
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	start := time.Now()
-	conn, err := m.Dial(ctx, "tcp", address)
+	conn, err := m.Dial(ctx, address)
+	elapsed, url := time.Since(start), ""
+	if err == nil {
+		url, err = tunnel.Check(ctx, conn)
+	}
 	if err != nil {
 		return Finding{check, Failure, err.Error(), "Check that the master is running and that the firewall allows connections from this machine to that port."}
 	}
-	elapsed := time.Since(start)
 	mtu := pathMTU(conn)
 	if err := conn.Close(); err != nil {
 		return Finding{check, Warning, err.Error(), "Try again."}
 	}
 	detail := fmt.Sprintf("connected in %v", elapsed.Round(100*time.Microsecond))
+	if url != "" {
+		detail += " over HTTPS to " + url
+	}
 	if mtu > 0 {
 		detail += fmt.Sprintf(", path MTU %d bytes", mtu)
 	}

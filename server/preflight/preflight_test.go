@@ -39,14 +39,14 @@ func TestCheck_PortAndLink(t *testing.T) {
 		Dir:     filepath.Join(dir, "later"),
 		Listen:  []string{listener.Addr().String()},
 		Masters: []string{listener.Addr().String()},
-		Dial:    new(net.Dialer).DialContext,
+		Dial:    func(_ context.Context, addr string) (net.Conn, error) { return net.Dial("tcp", addr) },
 	}
 	findings := m.Check(t.Context())
 	if severityOf(t, findings, "port") != Failure || severityOf(t, findings, "link") != Good || severityOf(t, findings, "disk space") == Failure {
 		t.Errorf("port in use and reachable master: %v", findings)
 	}
 	m.Listen[0] = "127.0.0.1:0"
-	m.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no route to host") }
+	m.Dial = func(context.Context, string) (net.Conn, error) { return nil, errors.New("no route to host") }
 	findings = m.Check(t.Context())
 	port, link := severityOf(t, findings, "port"), severityOf(t, findings, "link")
 	if port != Good || link != Failure || WorstSeverity(findings) != Failure {
@@ -65,7 +65,7 @@ func TestPortsAndLinks_UDPAndPeers(t *testing.T) {
 	}
 	defer listener.Close()
 	m := Machine{ListenUDP: []string{listener.LocalAddr().String()}, Masters: []string{"a:1"}, Peers: []string{"b:1", "a:1"},
-		Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no route to host") }}
+		Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("no route to host") }}
 	findings := append(m.checkPorts(t.Context()), m.checkLinks(t.Context())...)
 	if len(findings) != 3 || severityOf(t, findings, "UDP port") != Failure ||
 		severityOf(t, findings, "link to a") != Failure || severityOf(t, findings, "link to b") != Warning {

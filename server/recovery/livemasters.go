@@ -42,7 +42,8 @@ func CheckNoLiveMasters(ctx context.Context, s config.Settings, backupPath strin
 	if err != nil {
 		return err
 	}
-	addrs := slices.Concat(s.Masters, id.Masters)
+	env.Dial = id.Dialer(s, env.Dial).Dial
+	addrs := id.Upstreams(s)
 	for _, path := range []string{s.Path("master.db"), s.Path(datadir.CommittedDir, "master.db"), backupPath} {
 		addrs = append(addrs, masterAddrsInDatabase(path)...)
 	}

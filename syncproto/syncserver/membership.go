@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -232,6 +233,18 @@ func (m *Membership) MasterAddresses(leader crm.NodeID) []string {
 		}
 	}
 	return out
+}
+
+// MasterURLs returns the URLs of the active masters by sync address. It omits those without HTTPS, at which a replica
+// cannot sync.
+func (m *Membership) MasterURLs() map[string]string {
+	urls := map[string]string{}
+	for _, id := range sortedKeys(m.Nodes) {
+		if n := m.Nodes[id]; n.Active && n.Role == auth.RoleMaster && n.SyncAddr != "" && strings.HasPrefix(n.URL, "https://") {
+			urls[n.SyncAddr] = n.URL
+		}
+	}
+	return urls
 }
 
 // ReplicaOf returns the active replica of a site.

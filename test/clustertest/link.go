@@ -21,6 +21,7 @@ const LinkRTT = 700 * time.Millisecond
 type Link struct {
 	Kbps      float64 // kbit/s in each direction; 0 means unlimited
 	Resets    bool    // all connections are reset every 20 to 40 seconds
+	HTTPS     bool    // only the masters' web port is reachable; not with a relay
 	ConnBytes int64   // see simnet.Shape
 }
 
@@ -29,6 +30,9 @@ func (l Link) BytesPerSecond() int64 { return int64(l.Kbps * 125) }
 
 func (l Link) String() string {
 	switch {
+	case l.HTTPS:
+		l.HTTPS = false
+		return l.String() + " over HTTPS"
 	case l.Kbps == 0:
 		return "unlimited"
 	case l.Resets:
@@ -105,7 +109,7 @@ func (lt LinkTrial) Run(ctx context.Context, dir string) (_ []Transfer, err erro
 }
 
 func (t *trial) setUp(ctx context.Context) (err error) {
-	o := demo.Options{Cities: []string{trialBranch}, Masters: 1, Seed: t.Seed, ProbeInterval: probe.DefaultEvery}
+	o := demo.Options{Cities: []string{trialBranch}, Masters: 1, Seed: t.Seed, ProbeInterval: probe.DefaultEvery, HTTPSOnly: t.HTTPS}
 	if t.Failures {
 		o.Masters = 3
 	}

@@ -34,6 +34,20 @@ func TestProgress_LinkWithResets(t *testing.T) {
 	runTrial(t, trial)
 }
 
+func TestProgress_OverHTTPS(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	for name, trial := range map[string]LinkTrial{
+		"resets and failures":  {Link: resettingLink, Failures: true, Edits: 700},
+		"slowest link":         {Link: Link{Kbps: 2.4}, Edits: 2, EditBytes: 32_000},
+		"shortest connections": {Link: Link{Kbps: 2.4, ConnBytes: 34_000}, Edits: 700},
+	} {
+		trial.HTTPS, trial.Records, trial.FileBytes, trial.Limit = true, 1000, 100_000, 45*time.Minute
+		t.Run(name, func(t *testing.T) { runTrial(t, trial) })
+	}
+}
+
 // Each edit takes the link for longer than any timeout.
 func TestProgress_SlowestLink(t *testing.T) {
 	if testing.Short() {

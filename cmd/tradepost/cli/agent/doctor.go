@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"net"
 	"path/filepath"
 	"slices"
 
@@ -70,9 +69,10 @@ const checksFailedMessage = "node checks failed"
 // preflightMachine returns the input of the preflight checks for a node with settings s. The node need not
 // exist yet.
 func preflightMachine(c *cli.Env, s config.Settings) preflight.Machine {
-	m := preflight.Machine{Dir: s.Dir, Masters: s.Masters, Now: c.Now(), Dial: new(net.Dialer).DialContext}
-	if id, err := datadir.ReadIdentity(s.Dir); err == nil {
-		m.Peers = slices.DeleteFunc(id.Masters, func(a string) bool { return id.Role == auth.RoleMaster && a == s.Advertised().Sync })
+	id, err := datadir.ReadIdentity(s.Dir)
+	m := preflight.Machine{Dir: s.Dir, Masters: s.Masters, Now: c.Now(), Dial: id.Dialer(s, config.Env{}.WithDefaults().Dial).Dial}
+	if err == nil {
+		m.Peers = slices.DeleteFunc(id.Upstreams(s), func(a string) bool { return id.Role == auth.RoleMaster && a == s.Advertised().Sync })
 		m.Certificates = []string{filepath.Join(s.Dir, "node.crt")}
 	}
 	if s.WebCert != "" {

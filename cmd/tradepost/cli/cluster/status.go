@@ -327,6 +327,9 @@ func formatConnection(r *api.ReplicaStatus) string {
 		return "offline; last upstream was " + r.Master
 	}
 	out := "online, connected to " + r.Master
+	if r.Tunnel != "" {
+		out = "online, connected over HTTPS to " + r.Tunnel
+	}
 	if r.RTTMillis > 0 {
 		out += fmt.Sprintf(", RTT %.1f ms", r.RTTMillis)
 	}
