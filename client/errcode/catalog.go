@@ -61,7 +61,7 @@ var Catalog = []Group{
 		{"not_converged", 422, ExitFailed, "The model could not be fitted to this data.",
 			"Use more data or fewer inputs, and check for extreme values."},
 		{"model_not_fitted", 409, ExitFailed, "The model has no parameters yet.",
-			"Check its status with `tradepost analyze model list`."},
+			"Check its status with `tradepost analyze model list NAME`."},
 	}},
 	{"Records", []Info{
 		{"required", 422, ExitFailed, "A required field is empty.",
@@ -375,7 +375,7 @@ var Catalog = []Group{
 		{"auth/tokens_file_invalid", 0, ExitFailed, "`tokens.json` is invalid.",
 			"Restore the file."},
 		{"auth/service_account", 0, 0, "The service account may not be used at this time or from this address.",
-			"Check it with `tradepost record get service_account`."},
+			"Check it with `tradepost record list service_account`."},
 		{"auth/password_weak", 0, ExitFailed, "The new password is too short or too easy to guess.",
 			"Use three or four unrelated words."},
 		{"auth/credential_invalid", 0, ExitFailed, "This version cannot read the stored credential.",

@@ -61,16 +61,16 @@ func TestRuleLifecycle(t *testing.T) {
 		`amont > 0`:              `did you mean "amount"?`,
 		`name.matches("(a+)+$")`: "unknown function matches",
 	} {
-		for _, verb := range []string{"edit", "test"} {
-			args := []string{"schema", "rule", verb, "won", "--expression", expression}
+		for _, args := range [][]string{
+			{"record", "update", "rule", "won", "expression=" + expression},
+			{"schema", "rule", "test", "won", "--expression", expression},
+		} {
 			if r := tradepost(t, d, "", args...); r.code != cli.ExitUsage || !strings.Contains(r.stderr, want) {
 				t.Errorf("%v: exit %d\n%s", args, r.code, r.stderr)
 			}
 		}
 	}
-	if r := tradepost(t, d, "", "record", "update", "rule", "lost", "active=false"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "no rule with") {
-		t.Errorf("edit an unknown rule: exit %d\n%s", r.code, r.stderr)
-	}
+	wantFailure(t, d, `no rule with name "lost"`, "record", "update", "rule", "lost", "active=false")
 	mustRun(t, d, "record", "update", "rule", "won", "active=false")
 	mustRun(t, d, "record", "create", "opportunity", "name=New", "account.name=Acme", "stage=Closed Won")
 	mustRun(t, d, "record", "delete", "rule", "won", "--yes")

@@ -13,7 +13,7 @@ test("a user browses and searches the API reference, which loads nothing from ot
   await page.getByRole("link", { name: "account.written" }).first().click();
   await page.getByRole("cell", { name: "saved required" }).waitFor();
 
-  await page.getByRole("searchbox").fill("sales lead convert post");
+  await page.getByRole("searchbox").fill("lead convert post");
   await page.getByText("/api/v1/lead/{id}/convert").waitFor();
   expect([...origins]).toEqual([new URL(page.url()).origin]);
 });

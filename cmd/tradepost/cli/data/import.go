@@ -90,7 +90,7 @@ their outcome when the branch is back online.
 
 The file is uploaded to the node and imported as a job. Press Ctrl-C to stop the job, and
 pass --resume to continue it. Pass --detach to run it in the background. "tradepost
-undo" reverts an import, including its updates.
+undo JOB" reverts an import, including its updates.
 
 A vCard file contains contacts and accounts, and an iCalendar file contains activities.
 The UID is the key. Fields that a card omits are left unchanged, and a card with an
