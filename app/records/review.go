@@ -327,7 +327,7 @@ func planClosing(rd *app.Reader, in ResolveInput) ([]crm.Request, error) {
 		return nil, err
 	}
 	decision := ""
-	if in.Body.Action == "dismiss" && d.holdsEdits() { // so that it can be undone
+	if in.Body.Action == "dismiss" && d.holdsEdits() && !holdsFile(rd.Schema(), d.entries) { // it can be undone
 		decision = rd.App.NewID().String()
 	}
 	return d.closingEdits(rd, in.Body.Action, decision, ops)
