@@ -66,6 +66,19 @@ func TestAdminCommands(t *testing.T) {
 		wantOutput(t, d, "No plan has been applied.", "plan", "history")
 		wantFailure(t, d, "9: no such node", "node", "restart", "9", "--yes")
 	})
+	t.Run("webhook", func(t *testing.T) {
+		wantFailure(t, d, "[not_found]", "webhook", "set", "billing", "--enabled=false")
+		wantOutput(t, d, "enabled secret", "webhook", "set", "billing", "--url", "https://127.0.0.1/a", "--events", "invoice.*")
+		wantOutput(t, d, "/a invoice.* disabled", "webhook", "set", "billing", "--enabled=false")
+		wantOutput(t, d, "/b invoice.* disabled", "webhook", "set", "billing", "--url", "https://127.0.0.1/b")
+		wantOutput(t, d, "/b invoice.* enabled", "webhook", "set", "billing", "--enabled")
+	})
+	t.Run("job queue", func(t *testing.T) {
+		mustRun(t, d, "job", "queue", "pause")
+		wantOutput(t, d, "the queue is paused", "job", "list")
+		mustRun(t, d, "job", "queue", "resume")
+		wantOutput(t, d, "the queue runs", "job", "list")
+	})
 	t.Run("workflow", func(t *testing.T) {
 		definition := func(name string) string {
 			return tempFile(t, "rename.yaml", "{name: rename, entity: account, trigger: {type: button}, steps: [{type: update, set: {name: "+name+"}}]}")
@@ -81,6 +94,9 @@ func TestAdminCommands(t *testing.T) {
 		if got := mustRun(t, d, "workflow", "list", "rename"); strings.Count(got, "admin") != 2 {
 			t.Errorf("got %q, want two versions by admin", got)
 		}
+		wantOutput(t, d, "you can start: rename", "workflow", "history", "account", acme)
+		wantOutput(t, d, "RUN WORKFLOW", "workflow", "history", "rename")
+		wantOutput(t, d, "disabled rename and stopped 0 runs", "workflow", "stop", "rename")
 		mustRun(t, d, "workflow", "remove", "rename", "--yes")
 		wantFailure(t, d, "no such workflow", "workflow", "export", "rename")
 	})

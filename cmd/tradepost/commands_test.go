@@ -64,6 +64,29 @@ func TestRecordLifecycle(t *testing.T) {
 	wantContains(t, mustRun(t, d, "record", "get", "account", id), "From JSON")
 }
 
+func TestRecord_ByName(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	for range 2 {
+		mustRun(t, d, "record", "create", "account", "name=Twin", "industry=Mining")
+	}
+	wantFailure(t, d, `"Twin"`, "record", "delete", "account", "Twin", "--yes")
+	wantFailure(t, d, "[not_found]", "record", "delete", "account", "Twi", "--yes")
+
+	mustRun(t, d, "record", "create", "saved_report", "name=Sectors", "entity=account", "group=name", "measure=count")
+	wantFailure(t, d, `did you mean "industry"?`, "record", "update", "saved_report", "Sectors", "group=indusry")
+	mustRun(t, d, "record", "update", "saved_report", "sectors", "group=industry")
+	wantOutput(t, d, "Mining 2", "report", "run", "Sectors")
+	wantOutput(t, d, "Sectors account admin industry count", "record", "list", "saved_report")
+	wantOutput(t, d, "group name industry", "record", "history", "saved_report", "Sectors")
+	list := []string{"record", "list", "saved_report", "--filter", `name == "Sectors"`, "--detailed-exitcode"}
+	if r := tradepost(t, d, "", list...); r.code != cli.ExitNeedsReview {
+		t.Errorf("--detailed-exitcode with a match: exit %d", r.code)
+	}
+	mustRun(t, d, "record", "delete", "saved_report", "Sectors", "--yes")
+	mustRun(t, d, list...)
+}
+
 func TestRecordListReportsTruncation(t *testing.T) {
 	t.Parallel()
 	d := newTestNode(t)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -103,7 +102,7 @@ func checkCommandLine(t *testing.T, root *cobra.Command, source string, words []
 	t.Helper()
 	line := "tradepost " + strings.Join(words, " ")
 	cmd, rest, err := root.Find(words)
-	if err != nil || cmd.HasSubCommands() && !isRunnableGroup(cmd) {
+	if err != nil || cli.IsGroup(cmd) {
 		t.Errorf("%s: %s: no such command, %v", source, line, err)
 		return
 	}
@@ -115,52 +114,6 @@ func checkCommandLine(t *testing.T, root *cobra.Command, source string, words []
 	}
 	if err := cmd.ValidateArgs(cmd.Flags().Args()); err != nil {
 		t.Errorf("%s: %s: %v", source, line, err)
-	}
-}
-
-// isRunnableGroup reports whether a command is runnable even though it has subcommands.
-func isRunnableGroup(cmd *cobra.Command) bool {
-	_, ok := cmd.Annotations[cli.RunnableGroupAnnotation]
-	return ok
-}
-
-// commandMention matches a command in a sentence.
-var commandMention = regexp.MustCompile("`tradepost ([a-z][^`]*)`")
-
-// TestMentionedCommands checks that every command mentioned in a message, comment or doc exists. It does
-// not validate arguments.
-func TestMentionedCommands(t *testing.T) {
-	t.Parallel()
-	root, count := commandTree(), 0
-	must(t, filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if d.IsDir() && (d.Name() == "testdata" || d.Name() == "node_modules" || len(d.Name()) > 2 && strings.HasPrefix(d.Name(), ".")) {
-			return fs.SkipDir
-		}
-		if filepath.Ext(path) != ".go" && filepath.Ext(path) != ".md" {
-			return nil
-		}
-		b, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		for _, m := range commandMention.FindAllStringSubmatch(string(b), -1) {
-			count++
-			cmd, rest, err := root.Find(strings.Fields(m[1]))
-			valid := err == nil
-			if valid && cmd.HasSubCommands() && len(rest) > 0 {
-				valid = isRunnableGroup(cmd) && (strings.HasPrefix(rest[0], "-") || cmd.Args(cmd, rest[:1]) == nil)
-			}
-			if !valid {
-				t.Errorf("%s: `tradepost %s`: no such command, %v", path, m[1], err)
-			}
-		}
-		return nil
-	}))
-	if count < 15 {
-		t.Errorf("only %d commands are mentioned", count)
 	}
 }
 

@@ -12,12 +12,14 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -66,24 +68,50 @@ func TestEmptyArgumentIsUsageError(t *testing.T) {
 	}
 }
 
-func TestTree_TopLevelIsSmallAndGrouped(t *testing.T) {
+// TestTree_IsSmall limits what an admin has to learn. Run it with -v to see the numbers.
+func TestTree_IsSmall(t *testing.T) {
 	t.Parallel()
+	const maxTopLevel, maxRunnable = 35, 260
 	root := commandTree()
 	root.InitDefaultCompletionCmd()
-	visible := slices.DeleteFunc(slices.Clone(root.Commands()), func(cmd *cobra.Command) bool { return cmd.Hidden })
-	if len(visible) > 41 {
-		t.Errorf("%d top-level commands, want at most 41", len(visible))
-	}
-	for _, cmd := range visible {
-		if !root.ContainsGroup(cmd.GroupID) {
+	var runnable, flags int
+	var visit func(*cobra.Command)
+	visit = func(cmd *cobra.Command) {
+		if cmd.Hidden || cmd.Deprecated != "" || len(cmd.Aliases) > 0 {
+			t.Errorf("%s is hidden or has aliases", cmd.CommandPath())
+		}
+		if cmd.Parent() == root && !root.ContainsGroup(cmd.GroupID) {
 			t.Errorf("%s is in no group", cmd.Name())
 		}
-	}
-	walkCommands(root, func(cmd *cobra.Command) {
-		if len(cmd.Aliases) > 0 {
-			t.Errorf("%s has aliases", cmd.CommandPath())
+		if !cli.IsGroup(cmd) {
+			runnable++
 		}
-	})
+		cmd.LocalFlags().VisitAll(func(*pflag.Flag) { flags++ })
+		for _, child := range cmd.Commands() {
+			visit(child)
+		}
+	}
+	visit(root)
+	topLevel, settings := len(root.Commands()), config.Default()
+	t.Logf("%d top-level commands, %d runnable commands, %d flags, %d settings", topLevel, runnable, flags, len(settings.List()))
+	if topLevel > maxTopLevel || runnable > maxRunnable {
+		t.Errorf("want at most %d top-level and %d runnable commands", maxTopLevel, maxRunnable)
+	}
+}
+
+func TestUnknownCommand_SuggestsItsNamesakes(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"search acme":                  "did you mean `tradepost record search`?",
+		"lead convert 1 --account new": "did you mean `tradepost sales lead`?",
+		"job undo 7":                   "did you mean `tradepost undo`?",
+		"record merge":                 "did you mean `tradepost record duplicate merge`?",
+		"record sessions":              "did you mean `tradepost user sessions`?",
+		"record lsit":                  `did you mean "list"?`,
+		"sales list":                   "no such command [usage]",
+	} {
+		wantFailure(t, nil, want, strings.Fields(line)...)
+	}
 }
 
 func TestVersionFlag(t *testing.T) {
