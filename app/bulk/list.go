@@ -27,11 +27,21 @@ const (
 
 // List returns a page of the jobs that the caller may see. Imports and mass updates come first, so that timers and
 // deliveries do not push them off the page. For an administrator at a master, the rest of the queue follows.
+// An administrator also gets the state of the queue.
 func (s Service) List(ctx context.Context, c *app.Call, in queue.ListInput) (out api.QueuedJobList, err error) {
 	restricted, err := c.App.IsRestricted(ctx, c.Actor)
 	if err := cmp.Or(err, in.CheckState()); err != nil {
 		return out, err
 	}
+	if out, err = s.listPage(ctx, c, in, restricted); err != nil || restricted {
+		return out, err
+	}
+	status, err := s.QueueStatus(ctx, c, app.None{})
+	out.Queue = &status
+	return out, err
+}
+
+func (s Service) listPage(ctx context.Context, c *app.Call, in queue.ListInput, restricted bool) (out api.QueuedJobList, err error) {
 	in.Limit, out.Items = cmp.Or(in.Limit, defaultPageSize), []api.QueuedJob{}
 	cursor, inQueue := strings.CutPrefix(in.Cursor, queueCursor)
 	if !inQueue {

@@ -59,8 +59,9 @@ type JobAttempt struct {
 
 // A QueuedJobList is a page of jobs.
 type QueuedJobList struct {
-	Items []QueuedJob `json:"items"`
-	Next  string      `json:"next,omitempty"`
+	Items []QueuedJob  `json:"items"`
+	Next  string       `json:"next,omitempty"`
+	Queue *QueueStatus `json:"queue,omitempty" doc:"Only in the list of all jobs, for an administrator"`
 }
 
 // MaxJobsCounted limits the counts in a QueueStatus.

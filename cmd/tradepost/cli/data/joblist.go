@@ -14,7 +14,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func jobListCommand(c *cli.Env) *cobra.Command {
@@ -30,7 +29,7 @@ func jobListCommand(c *cli.Env) *cobra.Command {
 	return listsQueuedJobs(c, cmd, list)
 }
 
-// listsQueuedJobs makes cmd print the page of jobs that list returns and, for an admin, the state of the queue.
+// listsQueuedJobs makes cmd print the page of jobs that list returns.
 func listsQueuedJobs(
 	c *cli.Env, cmd *cobra.Command,
 	list func(context.Context, *client.Client, []string, client.JobQuery) (api.QueuedJobList, error),
@@ -44,31 +43,15 @@ func listsQueuedJobs(
 		if err != nil {
 			return err
 		}
-		output := queuedJobsOutput{SchemaVersion: cli.SchemaVersion, QueuedJobList: page}
-		if output.Queue, err = queueStatus(ctx, cl); err != nil {
-			c.Note("warning: cannot get the state of the queue: %v", err)
-		}
+		output := queuedJobsOutput{cli.SchemaVersion, page}
 		return c.Print(output, output.write)
 	})
 	return cmd
 }
 
-// queueStatus returns nil if the caller is not an admin.
-func queueStatus(ctx context.Context, cl *client.Client) (*api.QueueStatus, error) {
-	status, err := cl.Jobs().QueueStatus(ctx)
-	if err == nil {
-		return &status, nil
-	}
-	if crm.CodeOf(err) == crm.CodeForbidden {
-		return nil, nil
-	}
-	return nil, err
-}
-
 type queuedJobsOutput struct {
 	SchemaVersion int `json:"schema_version"`
 	api.QueuedJobList
-	Queue *api.QueueStatus `json:"queue,omitempty"`
 }
 
 func (output queuedJobsOutput) write(w io.Writer) {
