@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
-	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // peering implements httpapi.Peering for a node.
@@ -22,14 +20,10 @@ func (p peering) Certificates() ([]api.Certificate, error) {
 		return api.Certificate{Kind: kind, Node: n.id.Node, Site: n.id.Site, Serial: c.SerialNumber.Text(16), ExpiresAt: c.NotAfter.UTC()}
 	}
 	list := []api.Certificate{describe("node", n.cert.CurrentCert())}
-	if n.settings.WebCert == "" {
-		return list, nil
+	if web := n.listener.FirstToExpire(); web != nil {
+		list = append(list, describe("web", web))
 	}
-	web, err := tls.LoadX509KeyPair(n.settings.WebCert, n.settings.WebKey)
-	if err != nil {
-		return nil, config.Invalid("web_cert", "%v; the node keeps using the previous certificate and key, but would fail to start with these files", err)
-	}
-	return append(list, describe("web", web.Leaf)), nil
+	return list, n.listener.Reload()
 }
 
 func (p peering) RotateCertificate(ctx context.Context) error {

@@ -6,13 +6,11 @@ import (
 	"time"
 
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/nodecert"
-	"github.com/tradepost-crm/tradepost/server/webcert"
 )
 
 // openCertRenewal creates the node's renewer. A master renews here, before Raft uses its certificate.
@@ -27,7 +25,6 @@ func openCertRenewal(n *Node) {
 		OnRemoved: func() error { return n.replica.MarkRemoved() },
 		Upstreams: func() (string, []string) { return n.upstreamAddr(), n.replica.Upstreams() }}
 	n.problems.add(n.renewer.Problem)
-	n.problems.add(func() *api.NodeProblem { return webcert.Problem(webcert.Current(n.listener), n.env.Now()) })
 	if n.id.Role == auth.RoleMaster && n.cert.RenewalDue(latest()) {
 		_ = n.renewer.Renew(context.Background()) // Run tries again, and logs the error
 	}
@@ -41,7 +38,8 @@ func newCertIssuer(n *Node, ca *auth.CA) *nodecert.Server {
 		}
 		return appfleet.AuthorizeRenewal(ctx, n.app, r)
 	}
-	return nodecert.Issuer{Cert: n.cert, CA: ca, Env: n.env, Clock: n.clock, Authorize: authorize, DiskKeys: n.keySync.diskKeysOf}.NewServer()
+	return nodecert.Issuer{Cert: n.cert, CA: ca, Env: n.env, Clock: n.clock, Authorize: authorize,
+		DiskKeys: n.keySync.diskKeysOf, WebCerts: webCerts{n}.issue}.NewServer()
 }
 
 // newLockedRenewer returns the renewer of a replica whose data is locked. The masters send the disk key only to a node

@@ -67,7 +67,11 @@ func Join(ctx context.Context, s config.Settings, joinString string, env config.
 	if err != nil {
 		return datadir.Identity{}, fmt.Errorf("join: invalid certificate from the master: %w", err)
 	}
-	return writeJoinedNodeFiles(s, parsed, resp, nodeCert, env)
+	id, err := writeJoinedNodeFiles(s, parsed, resp, nodeCert, env)
+	if err == nil {
+		fetchWebCert(ctx, s, env)
+	}
+	return id, err
 }
 
 const (

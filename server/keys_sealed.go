@@ -2,8 +2,8 @@ package server
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -160,7 +160,7 @@ func awaitUnlock(ctx context.Context, s config.Settings, env config.Env, keys *k
 	}
 	renewer.OnRemoved = keys.Destroy
 	keys.MarkDisclosed()
-	listener, err := listenHTTP(s, env)
+	listener, err := listenHTTP(webcert.Config{Settings: s, Env: env, Sign: signAtMasters(renewer), Replica: true})
 	if err != nil {
 		return err
 	}
@@ -168,9 +168,11 @@ func awaitUnlock(ctx context.Context, s config.Settings, env config.Env, keys *k
 	var serving sync.WaitGroup
 	var serveErr error
 	serving.Go(func() { _ = renewer.Run(ctx) }) // it logs its errors
+	serving.Go(func() { _ = listener.Run(ctx) })
+	ca := func(context.Context) (*x509.Certificate, error) { return webcert.SavedCA(s.Dir), nil }
 	serving.Go(func() {
 		defer stop()
-		serveErr = httpapi.ServeUntilUnlocked(ctx, listener, keys, renewer.Problem, config.Prefixes(s.TrustedProxies))
+		serveErr = httpapi.ServeUntilUnlocked(ctx, listener, keys, ca, renewer.Problem, config.Prefixes(s.TrustedProxies))
 	})
 	err = diskcrypt.AwaitUnlock(ctx, s, env)
 	stop()
@@ -181,14 +183,12 @@ func awaitUnlock(ctx context.Context, s config.Settings, env config.Env, keys *k
 	return errors.Join(serveErr, err)
 }
 
-func listenHTTP(s config.Settings, env config.Env) (net.Listener, error) {
-	listener, err := env.ListenHTTP(s.Listeners().HTTP)
+func listenHTTP(c webcert.Config) (*webcert.Listener, error) {
+	addr := c.Settings.Listeners().HTTP
+	listener, err := c.Env.ListenHTTP(addr)
 	if err != nil {
-		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: s.Listeners().HTTP, Err: err,
+		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: addr, Err: err,
 			Message: "cannot listen on the HTTP address; choose another with --http"}
 	}
-	if listener, err = webcert.Wrap(listener, s, env.Logger); err != nil {
-		return nil, errors.Join(err, listener.Close())
-	}
-	return listener, nil
+	return webcert.Wrap(listener, c)
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/platform"
-	"github.com/tradepost-crm/tradepost/server/webcert"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -114,7 +113,7 @@ func ProcessMetrics(dir string) []prometheus.Collector {
 
 func (m nodeMetrics) reportCertificateExpiry(report meter.ReportFunc) {
 	report(float64(m.n.cert.ExpiresAt().Unix()), "node")
-	if web := webcert.Current(m.n.listener); web != nil {
+	if web := m.n.listener.FirstToExpire(); web != nil {
 		report(float64(web.NotAfter.Unix()), "web")
 	}
 }

@@ -65,6 +65,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/server/nodecert"
 	"github.com/tradepost-crm/tradepost/server/secondcopy"
+	"github.com/tradepost-crm/tradepost/server/webcert"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
@@ -131,7 +132,7 @@ type Node struct {
 	app                *app.App
 	plugins            *plugin.Host
 	http               *httpapi.Server
-	listener           net.Listener
+	listener           *webcert.Listener
 }
 
 // Open opens the node in s.Dir and its ports. The node serves no requests until Run is called. On error,
@@ -314,7 +315,7 @@ func (n *Node) openHTTP() (err error) {
 	if err := n.openSignIn(); err != nil {
 		return err
 	}
-	if n.listener, err = listenHTTP(n.settings, n.env); err != nil {
+	if err := (webCerts{n}).listen(); err != nil {
 		return err
 	}
 	n.accounts = accounts.New(accounts.Service{
@@ -413,6 +414,9 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 		loops = append(loops, n.commands.Run, n.rollouts.Run, n.app.Run, n.accounts.Run, n.auditSync.Run)
 		loops = append(loops, func(ctx context.Context) error { return n.reports.KeepWarm(ctx, n.settings.Path("columns.json")) })
 		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.listener) }, n.loadAccessHistory, n.fleetSync.Run, n.prober.Run)
+	}
+	if n.http != nil && !n.env.Hosted {
+		loops = append(loops, n.listener.Run, webCerts{n}.Run)
 	}
 	return loops
 }

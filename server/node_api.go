@@ -70,6 +70,7 @@ func (n *Node) apiConfig() httpapi.Config {
 		CheckIntegrity: n.check,
 		VerifyAudit:    n.verifyAudit,
 		Peering:        peering{n},
+		WebCA:          webCerts{n}.ca,
 		WAN:            n.env.WAN,
 		Prober:         n.prober,
 		Web:            web.Files(),

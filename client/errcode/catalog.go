@@ -324,6 +324,8 @@ var Catalog = []Group{
 			"Check the clock. If it is correct, keep the node running, and approve its request on the Sync status page of a master."},
 		{"enrollment_requested", 0, 0, "A branch whose certificate has expired asks to reconnect.",
 			"Compare the code with the branch by phone, and approve it on the Sync status page of a master."},
+		{"web_cert_failed", 0, 0, "The node cannot get or renew its web certificate.",
+			"Run `tradepost status` on its machine, which names the cause and the fix. The node keeps trying."},
 		{"web_cert_dates", 0, 0, "The web certificate expires soon, has expired or is not valid yet.",
 			"If the clock is correct, replace the files at `web_cert` and `web_key`."},
 		{"auth/cert_not_yet_valid", 0, ExitFailed, "The certificate is not valid yet.",

@@ -83,7 +83,7 @@ func (ca *CA) Sign(csrDER []byte, id Identity, now time.Time, ttl time.Duration)
 	if err := ca.validateSigning(id, ttl); err != nil {
 		return nil, err
 	}
-	public, err := verifiedCSRKey(csrDER)
+	public, err := VerifiedCSRKey(csrDER)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +141,8 @@ func NewCSR(key *ecdsa.PrivateKey) (csrDER []byte, err error) {
 	return x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
 }
 
-func verifiedCSRKey(csrDER []byte) (*ecdsa.PublicKey, error) {
+// VerifiedCSRKey returns the P-256 key that signed a DER certificate request, or an [*Error].
+func VerifiedCSRKey(csrDER []byte) (*ecdsa.PublicKey, error) {
 	request, err := x509.ParseCertificateRequest(csrDER)
 	if err != nil {
 		return nil, wrapError(CodeNotPermitted, err, "cannot parse the certificate request: generate a new one on the node")

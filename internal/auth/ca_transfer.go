@@ -2,6 +2,7 @@ package auth
 
 import (
 	"crypto/ecdsa"
+	"crypto/elliptic"
 	"crypto/hkdf"
 	"crypto/hpke"
 	"crypto/rand"
@@ -50,4 +51,16 @@ func (ca *CA) RevocationKey() ([]byte, error) {
 		return nil, err
 	}
 	return hkdf.Key(sha256.New, secret, nil, "tradepost revocations v1", sha256.Size)
+}
+
+// WebCAKey returns the key of the cluster's web CA. Like [CA.RevocationKey], it is derived from the CA's key.
+func (ca *CA) WebCAKey() (*ecdsa.PrivateKey, error) {
+	secret, err := ca.key.Bytes()
+	for err == nil { // one value in 2^32 is not a valid key
+		secret, err = hkdf.Key(sha256.New, secret, nil, "tradepost web CA v1", sha256.Size)
+		if key, invalid := ecdsa.ParseRawPrivateKey(elliptic.P256(), secret); invalid == nil {
+			return key, nil
+		}
+	}
+	return nil, err
 }

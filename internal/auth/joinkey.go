@@ -42,7 +42,7 @@ func RemoveJoinKeys(dir string) error {
 
 // CSRFingerprint verifies a certificate request, and returns the first 16 bytes of its key's SHA-256, in hex.
 func CSRFingerprint(csrDER []byte) (string, error) {
-	key, err := verifiedCSRKey(csrDER)
+	key, err := VerifiedCSRKey(csrDER)
 	if err != nil {
 		return "", err
 	}

@@ -29,9 +29,10 @@ const (
 	ALPNAccess = "tradepost-access/1" // a replica in a long catch-up requests the lease and revocations
 
 	ALPNRenew       = "tradepost-renew/1"        // a replica asks a master for a new certificate
-	ALPNRenewTunnel = "tradepost-renew-tunnel/1" // carries an ALPNRenew, ALPNTime or ALPNDiskKeys connection through relays
+	ALPNRenewTunnel = "tradepost-renew-tunnel/1" // carries a connection of this group through relays
 	ALPNTime        = "tradepost-time/1"         // a replica asks a master for the time
 	ALPNDiskKeys    = "tradepost-disk-keys/1"    // a replica asks a master for the seeds of its disk and unlock keys
+	ALPNWebCert     = "tradepost-web-cert/1"     // a replica asks a master for its HTTPS certificate
 )
 
 // ServerTLS returns the TLS configuration of a listener for nodes of n's cluster. Both sides must present

@@ -31,6 +31,7 @@ type Context struct {
 	Name      string `yaml:"name" json:"name"`
 	Addr      string `yaml:"addr" json:"addr"`                                 // base URL, such as http://127.0.0.1:8400
 	TokenFile string `yaml:"token_file,omitempty" json:"token_file,omitempty"` // absolute path; empty to send no token
+	CAFile    string `yaml:"ca_file,omitempty" json:"ca_file,omitempty"`       // absolute path of additional CAs, in PEM
 }
 
 // File is the content of a contexts file.
@@ -86,7 +87,7 @@ func (f File) index(name string) int {
 var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
 // Add saves c, replacing a context with the same name. It does not change which context is
-// current. It normalizes the address with [BaseURL] and makes the token file's path absolute.
+// current. It normalizes the address with [BaseURL] and makes the files' paths absolute.
 func Add(path string, c Context) error {
 	if !validName.MatchString(c.Name) {
 		const message = "a context name has 1 to 63 letters, digits, dots, hyphens or underscores, " +
@@ -99,8 +100,11 @@ func Add(path string, c Context) error {
 		const message = "the address must be an HTTP or HTTPS URL without credentials, such as https://crm.example.com"
 		return &crm.Error{Code: crm.CodeInvalid, Item: c.Name, Message: message}
 	}
-	if c.TokenFile != "" {
-		if c.TokenFile, err = filepath.Abs(c.TokenFile); err != nil {
+	for _, file := range []*string{&c.TokenFile, &c.CAFile} {
+		if *file == "" {
+			continue
+		}
+		if *file, err = filepath.Abs(*file); err != nil {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package config
 import (
 	"context"
 	"crypto/rand"
+	"crypto/x509"
 	"io"
 	"log/slog"
 	"net"
@@ -22,6 +23,7 @@ type Env struct {
 	Listen       func(addr string) (net.Listener, error)                  // accepts connections from other nodes
 	ListenPacket func(addr string) (net.PacketConn, error)                // for gossip; nil means real UDP and TCP
 	ListenHTTP   func(addr string) (net.Listener, error)                  // for the HTTP API; nil means real TCP
+	ACMERoots    *x509.CertPool                                           // verify the ACME server; nil means the system's
 
 	// Monotonic measures elapsed time, to detect a jump of Now. If it is nil, advancing Now lets time pass,
 	// and NTP is not consulted.

@@ -41,14 +41,15 @@ type Settings struct {
 	Listen    Addresses     `yaml:"listen"`    // only those that are set; see Listeners
 	Advertise PeerAddresses `yaml:"advertise"` // only those that are set; see Advertised
 
-	Masters        []string `yaml:"masters"`         // URLs of masters, or sync addresses of masters and relays, to try besides the known ones
-	Relay          bool     `yaml:"relay"`           // makes a replica serve other replicas at its sync address
-	City           string   `yaml:"city"`            // location shown with the node
-	Country        string   `yaml:"country"`         // ISO 3166 code of the city's country
-	LogLevel       string   `yaml:"log_level"`       // minimum log level: `debug`, `info`, `warn` or `error`
-	LogFormat      string   `yaml:"log_format"`      // log format: `text` or `json`
-	PublicMetrics  bool     `yaml:"public_metrics"`  // serve /metrics without a token
-	Traces         Traces   `yaml:"traces"`          // OpenTelemetry trace export
+	Masters        []string `yaml:"masters"`        // URLs of masters, or sync addresses of masters and relays, to try besides the known ones
+	Relay          bool     `yaml:"relay"`          // makes a replica serve other replicas at its sync address
+	City           string   `yaml:"city"`           // location shown with the node
+	Country        string   `yaml:"country"`        // ISO 3166 code of the city's country
+	LogLevel       string   `yaml:"log_level"`      // minimum log level: `debug`, `info`, `warn` or `error`
+	LogFormat      string   `yaml:"log_format"`     // log format: `text` or `json`
+	PublicMetrics  bool     `yaml:"public_metrics"` // serve /metrics without a token
+	Traces         Traces   `yaml:"traces"`         // OpenTelemetry trace export
+	ACME           ACME     `yaml:"acme"`
 	WebCert        string   `yaml:"web_cert"`        // PEM certificate file for HTTPS; the certificate and key are reloaded when they change
 	WebKey         string   `yaml:"web_key"`         // PEM private key file for the certificate
 	BehindProxy    bool     `yaml:"behind_proxy"`    // allows plain HTTP on a non-loopback address, because a reverse proxy terminates TLS
@@ -175,7 +176,7 @@ func (s *Settings) fieldsByEnvVar() map[string]*string {
 	return map[string]*string{
 		"TRADEPOST_DIR": &s.Dir, "TRADEPOST_CITY": &s.City,
 		"TRADEPOST_LOG_LEVEL": &s.LogLevel, "TRADEPOST_LOG_FORMAT": &s.LogFormat, "TRADEPOST_TRACES_ENDPOINT": &s.Traces.Endpoint,
-		"TRADEPOST_WEB_CERT": &s.WebCert, "TRADEPOST_WEB_KEY": &s.WebKey,
+		"TRADEPOST_WEB_CERT": &s.WebCert, "TRADEPOST_WEB_KEY": &s.WebKey, "TRADEPOST_ACME_DIRECTORY": &s.ACME.Directory,
 		"TRADEPOST_LISTEN_SYNC": &s.Listen.Sync, "TRADEPOST_LISTEN_RAFT": &s.Listen.Raft,
 		"TRADEPOST_LISTEN_HTTP": &s.Listen.HTTP, "TRADEPOST_LISTEN_GOSSIP": &s.Listen.Gossip,
 		"TRADEPOST_ADVERTISE_SYNC": &s.Advertise.Sync, "TRADEPOST_ADVERTISE_RAFT": &s.Advertise.Raft,

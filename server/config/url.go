@@ -74,6 +74,12 @@ func (s *Settings) Advertised() PeerAddresses {
 	}
 }
 
+// ACME configures the certificates of public names.
+type ACME struct {
+	// directory URL of the ACME server, by default that of Let's Encrypt; using it accepts its terms of service
+	Directory string `yaml:"directory"`
+}
+
 // A TLSSource says where the certificate of the web listener comes from.
 type TLSSource string
 
@@ -109,6 +115,8 @@ func (s *Settings) validateWeb() error {
 	switch url, err := nodeurl.Parse(s.URL); {
 	case s.URL != "" && err != nil:
 		return err
+	case s.ACME.Directory != "" && (!strings.HasPrefix(s.ACME.Directory, "https://") || nodeurl.Host(s.ACME.Directory) == ""):
+		return Invalid("acme.directory", "%q is not an https URL, such as https://acme.example.com/directory", s.ACME.Directory)
 	case (s.WebCert == "") != (s.WebKey == ""):
 		return Invalid("web_cert", "web_cert and web_key must be set together")
 	case s.WebCert != "" && strings.HasPrefix(url, "http://"):

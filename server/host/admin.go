@@ -14,10 +14,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/webca"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // maxBody limits JSON and form bodies.
@@ -61,6 +63,11 @@ func ownRoutes(h *Host) http.Handler {
 	}
 	mux.Handle("GET /metrics", metrics)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") })
+	mux.HandleFunc("GET "+webca.FilePath, func(w http.ResponseWriter, r *http.Request) {
+		if err := httpapi.WebCA(webCerts{h}.ownCA).Serve(w, r); err != nil {
+			sendError(w, r, err)
+		}
+	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		message := fmt.Sprintf("this server hosts organizations; use your organization's address, %s://NAME.%s",
 			h.base.Scheme, h.base.Host)

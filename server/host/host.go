@@ -5,6 +5,7 @@
 //	orgs/NAME/org.json         the organization's state, quota and next due work
 //	orgs/NAME/settings.yaml    optional node settings of this organization
 //	orgs/NAME/node/            its data directory
+//	web/  ca/                  web certificates; on a private network, the CA for the host's own name
 //	tmp/                       organizations that are being created or deleted; emptied at start
 //
 // See docs/internals/design/0052-hosted-mode.md.
@@ -56,7 +57,8 @@ type Host struct {
 	opening  chan struct{} // semaphore; opening an organization is processor-bound
 
 	web, sync, raft net.Listener
-	tunnels         *tunnel.Listener // the same as sync
+	https           *webcert.Listener // wraps web
+	tunnels         *tunnel.Listener  // the same as sync
 
 	mu           sync.RWMutex // protects the maps
 	orgs         map[string]*org
@@ -89,6 +91,9 @@ func Open(s config.Settings, env config.Env) (*Host, error) {
 	h.metrics = newMetrics(h)
 	if err = h.listen(); err == nil {
 		err = h.load()
+	}
+	if err == nil {
+		h.https, err = webCerts{h}.wrap(h.web)
 	}
 	if err != nil {
 		h.Close()
@@ -145,10 +150,7 @@ func (h *Host) listen() (err error) {
 	h.tunnels = tunnel.Listen(h.sync, nil)
 	h.sync = h.tunnels
 	_, port, _ := net.SplitHostPort(s.Listen.HTTP)
-	if h.base, err = url.Parse(cmp.Or(s.URL, "http://localhost:"+port)); err != nil {
-		return err
-	}
-	h.web, err = webcert.Wrap(h.web, *s, h.env.Logger)
+	h.base, err = url.Parse(cmp.Or(s.URL, "http://localhost:"+port))
 	return err
 }
 
@@ -190,9 +192,10 @@ func (h *Host) Run(ctx context.Context) error {
 	h.env.Logger.Info("host started", "version", h.env.Version, "dir", h.settings.Dir, "url", h.base.String(), "http", h.settings.Listen.HTTP,
 		"sync", h.settings.Listen.Sync, "raft", h.settings.Listen.Raft, "organizations", len(h.list()))
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return httpapi.Serve(ctx, h.web, h, h.env.Logger) })
+	g.Go(func() error { return httpapi.Serve(ctx, h.https, h, h.env.Logger) })
 	g.Go(func() error { return h.acceptNodes(ctx, h.sync, master.ListenSync) })
 	g.Go(func() error { return h.acceptNodes(ctx, h.raft, master.ListenRaft) })
+	g.Go(func() error { return h.https.Run(ctx) })
 	h.keepTending(ctx)
 	h.shutDownAll()       // ends event streams, which the HTTP server waits for
 	defer h.shutDownAll() // a request in progress may have created an organization

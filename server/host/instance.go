@@ -156,7 +156,7 @@ func nodeSettings(o *org) (config.Settings, error) {
 			return s, err
 		}
 		if !reflect.DeepEqual(hostOnly(s), hostOnly(shared)) {
-			return s, config.Invalid(file, "an organization cannot set dir, listen, advertise, url, web_cert, web_key, files or host; remove them")
+			return s, config.Invalid(file, "an organization cannot set dir, listen, advertise, url, web_cert, web_key, acme, files or host; remove them")
 		}
 	}
 	if s.Files.Bucket != "" { // the cluster ID alone would not isolate it: a node that moves in brings its own
@@ -171,7 +171,7 @@ func nodeSettings(o *org) (config.Settings, error) {
 
 // hostOnly returns the settings that an organization cannot override.
 func hostOnly(s config.Settings) []any {
-	return []any{s.Dir, s.Listen, s.Advertise, s.URL, s.WebCert, s.WebKey, s.Files, s.Host}
+	return []any{s.Dir, s.Listen, s.Advertise, s.URL, s.WebCert, s.WebKey, s.ACME, s.Files, s.Host}
 }
 
 func nodeEnv(o *org) config.Env {

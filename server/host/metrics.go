@@ -23,6 +23,12 @@ func newMetrics(h *Host) *metrics {
 		opens:    meter.Histogram("org_open_duration_seconds", "Time to open an organization.")}
 	m.registry.MustRegister(m.requests, m.opens)
 	m.registry.MustRegister(server.ProcessMetrics(h.settings.Dir)...)
+	const expiryHelp = "When the first of the host's web certificates expires, in Unix time."
+	m.registry.MustRegister(meter.NewFuncCollector("cert_expiry_timestamp_seconds", expiryHelp, func(report meter.ReportFunc) {
+		if cert := h.https.FirstToExpire(); cert != nil {
+			report(float64(cert.NotAfter.Unix()), "web")
+		}
+	}, "kind"))
 	perOrg := func(name, help string, read func(api.Org, meter.ReportFunc), labels ...string) {
 		m.registry.MustRegister(meter.NewFuncCollector(name, help, func(report meter.ReportFunc) {
 			for _, s := range h.statuses() {

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/tunnel"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/webcert"
 )
 
 const (
@@ -38,7 +40,7 @@ func (h *Host) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	host := hostName(r.Host)
 	name, isOrg := strings.CutSuffix(host, "."+h.base.Hostname())
 	switch {
-	case r.TLS != nil && r.TLS.ServerName != "" && hostName(r.TLS.ServerName) != host:
+	case r.TLS != nil && !slices.Contains([]string{"", webcert.LocalName, host}, hostName(r.TLS.ServerName)):
 		err = &crm.Error{Code: api.CodeMisdirected, Message: "the Host header differs from the TLS server name; open a new connection"}
 	case h.isOwnName(host):
 		httpapi.SetSecurityHeaders(w.Header(), r)

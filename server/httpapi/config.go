@@ -50,6 +50,7 @@ type Config struct {
 	Documents document.Renderer
 	Fleet     fleet.Service
 	Unlocker  Unlocker // nil at a master
+	WebCA     WebCA
 
 	// Authenticate returns the actor that an Authorization header value identifies.
 	Authenticate func(header string) (actor string, err error)

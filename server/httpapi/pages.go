@@ -53,6 +53,7 @@ func (s *Server) pageRoutes() []route {
 		webPage("GET "+api.MailRedirectPath, app.AuditDenials, returnFromMailProvider),
 		webPage(unsubscribePattern, app.AuditDenials, s.unsubscribePage),
 	}
+	out = append(out, s.cfg.WebCA.routes()...)
 	if s.cfg.Unlocker != nil {
 		out = append(out,
 			webPage("GET "+UnlockPath, app.AuditDenials, s.unlockPage),

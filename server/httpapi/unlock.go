@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/webca"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
@@ -65,9 +66,10 @@ func serveUnlockPage(w http.ResponseWriter, r *http.Request, keys Unlocker, prob
 	return !data.Locked, pageTemplates.ExecuteTemplate(w, "unlock.html", data)
 }
 
-// ServeUntilUnlocked serves only the unlock page, for a node whose encrypted directory is locked. When a user has
-// unlocked it or ctx ends, it closes the listener and returns.
-func ServeUntilUnlocked(ctx context.Context, listener net.Listener, keys Unlocker, certProblem func() *api.NodeProblem, proxies []netip.Prefix) error {
+// ServeUntilUnlocked serves only the unlock page and the web CA, for a node whose encrypted directory is locked. When
+// a user has unlocked it or ctx ends, it closes the listener and returns.
+func ServeUntilUnlocked(ctx context.Context, listener net.Listener, keys Unlocker, ca WebCA,
+	certProblem func() *api.NodeProblem, proxies []netip.Prefix) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	serve := func(w http.ResponseWriter, r *http.Request) {
@@ -77,6 +79,10 @@ func ServeUntilUnlocked(ctx context.Context, listener net.Listener, keys Unlocke
 		case r.URL.Path == UnlockPath:
 			if unlocked, _ := serveUnlockPage(w, r, keys, certProblem()); unlocked { // an error means that the client is gone
 				stop()
+			}
+		case r.URL.Path == webca.PagePath || r.URL.Path == webca.FilePath:
+			if err := ca.Serve(w, r); err != nil {
+				http.Error(w, err.Error(), ProblemOf(err).Status)
 			}
 		case r.URL.Path == "/signin/page.css":
 			w.Header().Set("Cache-Control", "max-age=3600") // the last page needs it while nothing listens

@@ -39,6 +39,7 @@ type response struct {
 
 	DiskKeys json.RawMessage `json:"disk_keys,omitempty"` // an encoded ring; only for auth.ALPNDiskKeys
 	Time     time.Time       `json:"time,omitzero"`       // only for auth.ALPNTime
+	Web      WebCerts        `json:"web,omitzero"`        // only for auth.ALPNWebCert
 }
 
 func (r response) err() error {
@@ -104,6 +105,8 @@ type Issuer struct {
 	Clock     *nodeclock.Clock
 	// DiskKeys returns the disk keys of a node whose certificate is valid, or an error unless it is a member.
 	DiskKeys func(auth.Identity) (*fieldcrypt.Ring, error)
+	// WebCerts authorizes and answers the request of a node whose certificate is valid.
+	WebCerts func(context.Context, auth.Identity, WebRequest) (WebCerts, error)
 }
 
 // NewServer returns the Server of the master.
@@ -113,7 +116,8 @@ func (is Issuer) NewServer() *Server {
 
 func (is Issuer) handle(ctx context.Context, c *tls.Conn) (err error) {
 	if c.ConnectionState().NegotiatedProtocol == auth.ALPNRenewTunnel {
-		c = tls.Server(c, auth.ServerTLS(is.Cert, is.CA.Cert, is.Env.Now, auth.ALPNRenew, auth.ALPNTime, auth.ALPNDiskKeys))
+		protocols := []string{auth.ALPNRenew, auth.ALPNTime, auth.ALPNDiskKeys, auth.ALPNWebCert}
+		c = tls.Server(c, auth.ServerTLS(is.Cert, is.CA.Cert, is.Env.Now, protocols...))
 		if err := c.HandshakeContext(ctx); err != nil {
 			return err
 		}
@@ -122,6 +126,8 @@ func (is Issuer) handle(ctx context.Context, c *tls.Conn) (err error) {
 	switch state := c.ConnectionState(); state.NegotiatedProtocol {
 	case auth.ALPNDiskKeys:
 		answer, err = is.diskKeys(state)
+	case auth.ALPNWebCert:
+		answer.Web, err = is.webCerts(ctx, c)
 	case auth.ALPNTime:
 		if now := is.Clock.State(); !now.Estimated() {
 			answer.Time = now.Time.UTC()

@@ -1,115 +1,209 @@
-// Package webcert serves the HTTP port over TLS. It reloads the certificate when its files change, for example after
-// a renewal.
+// Package webcert serves the web port over TLS, with certificates from files, an ACME server or the cluster's web CA. See
+// design note 0086.
+//
+// Its files are in web/ in the data directory, outside the encrypted part, because the unlock page needs them. A missing
+// or damaged one is replaced:
+//
+//	acme/SERVER/NAME.pem  the key and certificate from the ACME server
+//	cluster/NAME.pem      replicas: the key and certificate from the web CA
+//	account/              the ACME account
+//	ca.crt                the web CA's certificate
+//	local.pem  local.crt  the self-signed certificate for commands on this machine, with and without its key
 package webcert
 
 import (
+	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
-	"log/slog"
+	"errors"
 	"net"
-	"os"
+	"net/http"
+	"strings"
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/app/webca"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// checkInterval is the minimum interval between checks for changes to the web certificate files.
-const checkInterval = 10 * time.Second
-
-// A reloader holds the certificate that it last loaded from its files.
-type reloader struct {
-	certFile, keyFile string
-	log               *slog.Logger
-
-	mu               sync.Mutex // protects the fields below
-	current          *tls.Certificate
-	filesFingerprint string // modification times and sizes of the loaded files
-	checkedAt        time.Time
+// Config describes the web port of a node or a host.
+type Config struct {
+	Settings config.Settings
+	Env      config.Env
+	// Names returns the names that need a certificate, starting with the host of the URL. If it is nil, that is the only one.
+	Names func() []string
+	// Sign gets a certificate from the web CA. Except at a replica, it must not use the network.
+	Sign SignFunc
+	// Replica makes a public name use the web CA as well, for when ACME cannot reach the branch.
+	Replica bool
 }
 
-// Wrap wraps lis in TLS 1.3 if the settings specify a certificate.
-func Wrap(lis net.Listener, s config.Settings, log *slog.Logger) (net.Listener, error) {
-	if s.WebCert == "" {
-		return lis, nil
-	}
-	c := &reloader{certFile: s.WebCert, keyFile: s.WebKey, log: log}
-	if err := c.load(); err != nil {
-		return lis, config.Invalid("web_cert", "%v", err)
-	}
-	return tlsListener{tls.NewListener(lis, &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: c.getCertificate}), c}, nil
-}
+// A SignFunc returns a PEM certificate chain for a name and the key of a DER certificate request.
+type SignFunc func(ctx context.Context, name string, csr []byte) ([]byte, error)
 
-// A tlsListener is a listener that exposes the certificate it presents.
-type tlsListener struct {
+// A Listener is the web port. It uses TLS 1.3 unless the settings select [config.TLSNone], and completes a handshake
+// for any name even without a valid certificate, because the tunnels of branches do not depend on one.
+type Listener struct {
 	net.Listener
-	cert *reloader
+	Config
+
+	local    *tls.Certificate
+	files    *reloader   // nil unless web_cert is set
+	acme     *acmeIssuer // nil unless the name is public
+	renewers []*renewer  // in order of preference
 }
 
-// Current returns the certificate of a listener from [Wrap], or nil if lis does not use TLS.
-func Current(lis net.Listener) *x509.Certificate {
-	if web, ok := lis.(tlsListener); ok {
-		if cert, err := web.cert.getCertificate(nil); err == nil {
-			return cert.Leaf
+// Wrap takes ownership of lis. It does not use the network, and fails only if web_cert cannot be loaded.
+func Wrap(lis net.Listener, c Config) (*Listener, error) {
+	l, s := &Listener{Listener: lis, Config: c}, c.Settings
+	if c.Names == nil {
+		l.Names = func() []string { return []string{webca.Host(s.URL)} }
+	}
+	var err error
+	switch s.TLSSource() {
+	case config.TLSNone:
+		return l, nil
+	case config.TLSFiles:
+		l.files = &reloader{certFile: s.WebCert, keyFile: s.WebKey, log: c.Env.Logger}
+		err = l.Reload()
+	case config.TLSACME:
+		l.acme = newACMEIssuer(c, lis.Addr())
+		if l.renewers = []*renewer{l.acme.renewer(c)}; c.Replica {
+			l.renewers = append(l.renewers, newClusterRenewer(c))
+		}
+	case config.TLSClusterCA:
+		if l.renewers = []*renewer{newClusterRenewer(c)}; !c.Replica {
+			l.renewers[0].renewDue(context.Background(), l.Names())
 		}
 	}
-	return nil
-}
-
-// CodeDates is the problem of a web certificate that is not valid, or expires soon.
-const CodeDates crm.Code = "web_cert_dates"
-
-// Problem returns the problem with cert, which may be nil. Browsers refuse to load a page with an expired certificate,
-// so it warns 14 days ahead, or in the last sixth of a short lifetime.
-func Problem(cert *x509.Certificate, now time.Time) *api.NodeProblem {
-	if cert == nil {
-		return nil
+	if err == nil {
+		l.local, err = openLocal(s.Dir, c.Env.Logger)
 	}
-	notice := min(14*24*time.Hour, cert.NotAfter.Sub(cert.NotBefore)/6)
-	if !now.Before(cert.NotBefore) && cert.NotAfter.Sub(now) > notice {
-		return nil
-	}
-	from, until := cert.NotBefore.UTC().Format(time.RFC3339), cert.NotAfter.UTC().Format(time.RFC3339)
-	return &api.NodeProblem{
-		Code:    CodeDates,
-		Message: fmt.Sprintf("The web certificate is valid only from %s until %s", from, until),
-		Remedy:  "If the clock is correct, replace the files at web_cert and web_key. No restart is needed.",
-		Params:  map[string]string{"from": from, "until": until},
-	}
-}
-
-func (c *reloader) getCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if time.Since(c.checkedAt) >= checkInterval {
-		if err := c.load(); err != nil {
-			c.log.Warn("failed to load the new web certificate; keeping the previous one", "error", err)
-		}
-	}
-	return c.current, nil
-}
-
-// load reads the files if they have changed. The caller must hold mu unless c is not shared yet.
-func (c *reloader) load() error {
-	c.checkedAt = time.Now()
-	filesVersion := ""
-	for _, path := range []string{c.certFile, c.keyFile} {
-		info, err := os.Stat(path)
-		if err != nil {
-			return err
-		}
-		filesVersion += fmt.Sprintln(info.ModTime().UnixNano(), info.Size())
-	}
-	if filesVersion == c.filesFingerprint {
-		return nil
-	}
-	pair, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
 	if err != nil {
-		return fmt.Errorf("%s and %s: %w", c.certFile, c.keyFile, err)
+		return nil, errors.Join(err, lis.Close())
 	}
-	c.current, c.filesFingerprint = &pair, filesVersion
+	tlsConfig := &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: l.getCertificate}
+	if l.acme != nil {
+		tlsConfig.GetConfigForClient = l.acme.challengeConfig
+	}
+	l.Listener = tls.NewListener(lis, tlsConfig)
+	return l, nil
+}
+
+// Fetch gets and saves the certificate of a replica that is not running, from the web CA.
+func Fetch(ctx context.Context, c Config) error {
+	_, err := newClusterRenewer(c).obtain(ctx, webca.Host(c.Settings.URL))
+	return err
+}
+
+func newClusterRenewer(c Config) *renewer {
+	r := &renewer{source: config.TLSClusterCA, env: c.Env, sign: c.Sign, due: webca.RenewalDue, maxDelay: time.Minute}
+	r.remedy = func(_ string, err error) string {
+		if code := crm.CodeOf(err); code == crm.CodeInvalid || code == crm.CodeForbidden {
+			return "Correct the setting url or have it approved, or set web_cert and web_key."
+		}
+		return "Check the clock, the disk and the connection to the masters with `tradepost doctor`."
+	}
+	if c.Replica {
+		r.load(c.Settings.Path("web", "cluster"))
+	}
+	return r
+}
+
+// Reload reads web_cert and web_key again, if they are set. After an error, the previous certificate stays in use.
+func (l *Listener) Reload() error {
+	if l.files == nil {
+		return nil
+	}
+	l.files.mu.Lock()
+	defer l.files.mu.Unlock()
+	if err := l.files.load(); err != nil {
+		return config.Invalid("web_cert", "%v", err)
+	}
 	return nil
+}
+
+func (l *Listener) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	name := strings.ToLower(hello.ServerName)
+	if name == LocalName {
+		return l.local, nil
+	}
+	return cmp.Or(l.issued(name), l.issued(webca.Host(l.Settings.URL)), l.local), nil
+}
+
+// issued returns the first certificate for name that has not expired, or else the last. It returns nil if there is none.
+func (l *Listener) issued(name string) (cert *tls.Certificate) {
+	if l.files != nil {
+		return l.files.certificate()
+	}
+	for _, r := range l.renewers {
+		if cert = cmp.Or(r.state(name).cert, cert); cert != nil && l.Env.Now().Before(cert.Leaf.NotAfter) {
+			break
+		}
+	}
+	return cert
+}
+
+// FirstToExpire returns the certificate in use that expires first. It returns nil if there is none, or if l is nil.
+func (l *Listener) FirstToExpire() (first *x509.Certificate) {
+	if l == nil {
+		return nil
+	}
+	for _, name := range l.Names() {
+		if cert := l.issued(name); cert != nil && (first == nil || cert.Leaf.NotAfter.Before(first.NotAfter)) {
+			first = cert.Leaf
+		}
+	}
+	return first
+}
+
+// Run gets and renews certificates, and serves port 80, until ctx ends. It reports failures only through
+// [Listener.Problem] and the log.
+func (l *Listener) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	if plain := l.listenPlain(); plain != nil {
+		const timeout = 10 * time.Second
+		server := &http.Server{Handler: http.HandlerFunc(l.servePlain), ReadTimeout: timeout, WriteTimeout: timeout}
+		wg.Go(func() { _ = server.Serve(plain) }) // HTTPS does not depend on it
+		defer server.Close()
+	}
+	for _, r := range l.renewers {
+		wg.Go(func() { r.run(ctx, l.Names) })
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// listenPlain opens port 80, or returns nil. With web_cert, the port is left to the program that renews those files.
+func (l *Listener) listenPlain() net.Listener {
+	host, port, _ := net.SplitHostPort(l.Addr().String())
+	if len(l.renewers) == 0 || l.acme == nil && port != "443" {
+		return nil
+	}
+	plain, err := l.Env.ListenHTTP(net.JoinHostPort(host, "80"))
+	if err != nil {
+		l.Env.Logger.Info("port 80 is not available, so HTTP is not redirected to HTTPS", "error", err)
+		return nil
+	}
+	if l.acme != nil {
+		l.acme.enableHTTPChallenge(plain.Addr())
+	}
+	return plain
+}
+
+// servePlain answers HTTP-01 challenges, and redirects other requests. It never redirects to a name of another server.
+func (l *Listener) servePlain(w http.ResponseWriter, r *http.Request) {
+	if l.acme != nil && l.acme.HandleHTTPChallenge(w, r) {
+		return
+	}
+	name := webca.Host("https://" + r.Host)
+	if l.issued(name) == nil {
+		name = webca.Host(l.Settings.URL)
+	}
+	host := strings.TrimSuffix(net.JoinHostPort(name, nodeurl.Port(l.Settings.NodeURL())), ":443")
+	http.Redirect(w, r, "https://"+host+"/"+strings.TrimPrefix(r.URL.RequestURI(), "/"), http.StatusMovedPermanently)
 }

@@ -18,9 +18,7 @@ func TestWeb_NewCertificate(t *testing.T) {
 	must(t, c.load())
 	serial := func() int64 {
 		c.checkedAt = time.Time{}
-		loaded, err := c.getCertificate(nil)
-		must(t, err)
-		return loaded.Leaf.SerialNumber.Int64()
+		return c.certificate().Leaf.SerialNumber.Int64()
 	}
 	certtest.WriteWebCert(t, dir, 2222)
 	if got := serial(); got != 2222 {
@@ -50,7 +48,7 @@ func TestProblem_WarnsBeforeBrowsersRefuse(t *testing.T) {
 		want          bool
 	}{{90, -1, true}, {90, 70, false}, {90, 80, true}, {90, 91, true}, {6, 4, false}} {
 		cert := &x509.Certificate{NotBefore: day(0), NotAfter: day(c.lifetime)}
-		if got := Problem(cert, day(c.age)); (got != nil) != c.want {
+		if got := datesProblem(cert, day(c.age)); (got != nil) != c.want {
 			t.Errorf("%+v: got %+v", c, got)
 		}
 	}

@@ -75,6 +75,7 @@ var (
 		"model/forecast":          "crm/analytics/forecast.Model",
 		"model/score":             "app/analytics.scoreParameters",
 		"record/enrollment":       "app/fleet.enrollment",
+		"renewal/web-request":     "server/nodecert.WebRequest",
 		"renewal/response":        "server/nodecert.response",
 		"record/entity":           "crm.Entity",
 		"record/erasure":          "crm/privacy.findings",

@@ -36,11 +36,11 @@ func contextList(c *Env) *cobra.Command {
 				return err
 			}
 			var rows []contextRow
-			g := NewGrid("current", "name", "address", "token file")
+			g := NewGrid("current", "name", "address", "token file", "CA file")
 			g.NoTruncate = true
 			for _, x := range f.Contexts {
 				rows = append(rows, contextRow{x, x.Name == f.Current})
-				g.Add(map[bool]string{true: "*"}[x.Name == f.Current], x.Name, x.Addr, x.TokenFile)
+				g.Add(map[bool]string{true: "*"}[x.Name == f.Current], x.Name, x.Addr, x.TokenFile, x.CAFile)
 			}
 			return c.Print(NewListing(rows), g.Render)
 		}}
@@ -49,16 +49,24 @@ func contextList(c *Env) *cobra.Command {
 func contextAdd(c *Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add NAME --addr URL", Short: "Save an address and a token file as a context", Args: WantArgs("NAME"),
-		Long: `Save the values of --addr and --token-file as a context. Only the path of the token
-file is stored. The current context changes only with --use.`,
-		Example: `  tradepost context add lisbon --addr https://lisbon.example.com --token-file lisbon.token --use`,
+		Long: `Save the values of --addr, --token-file and --ca-file as a context. Only the paths of the
+files are stored. The current context changes only with --use.
+
+Nodes on a private network need --ca-file: download /web-ca.crt from a master.`,
+		Example: `  tradepost context add lisbon --addr https://lisbon.example.com --token-file lisbon.token --use
+  tradepost context add porto --addr https://porto.crm.internal --token-file porto.token --ca-file web-ca.crt`,
 	}
 	use := cmd.Flags().Bool("use", false, "also make it the current context")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("addr") {
 			return UsageError("--addr", "specify the address of the node, such as --addr https://crm.example.com")
 		}
-		newContext := contexts.Context{Name: args[0], Addr: c.Addr}
+		newContext := contexts.Context{Name: args[0], Addr: c.Addr, CAFile: c.CAFile}
+		if c.CAFile != "" {
+			if _, err := caTransport(c, c.CAFile); err != nil {
+				return err
+			}
+		}
 		if cmd.Flags().Changed("token-file") { // ignore TRADEPOST_TOKEN_FILE, which may be for another node
 			newContext.TokenFile = c.TokenFile
 		}

@@ -105,6 +105,7 @@ type Env struct {
 	Format      string // table, json or yaml
 	Addr        string
 	TokenFile   string
+	CAFile      string
 	Context     string // name of a saved context; "" means the current context
 	Zone        string // IANA name; see [Env.TimeZone]
 	Timeout     time.Duration
@@ -162,6 +163,7 @@ func (c *Env) registerGlobalFlags(f *pflag.FlagSet) {
 	f.StringVarP(&c.Format, "output", "o", FormatTable, "output format: table, json or yaml")
 	f.StringVar(&c.Addr, "addr", "", "HTTP address of the node (default: from the context or the local node)")
 	f.StringVar(&c.TokenFile, "token-file", "", "file with the API token (default: from the context or the local node)")
+	f.StringVar(&c.CAFile, "ca-file", "", "PEM file with a CA to trust besides the system's (default: from the context or the local node)")
 	f.StringVar(&c.Context, "context", "", "context to use instead of the current one")
 	f.StringVar(&c.Zone, "zone", "", "time zone for dates, such as Europe/Oslo (default: this machine's; if that is UTC, the user's)")
 	f.DurationVar(&c.Timeout, "timeout", 30*time.Second, "how long to wait for a response")
@@ -171,7 +173,7 @@ func (c *Env) registerGlobalFlags(f *pflag.FlagSet) {
 
 // envFlags lists the global flags that a TRADEPOST_ variable can set. It omits --yes, so that confirmation
 // is always explicit.
-var envFlags = []string{"output", "addr", "token-file", "context", "zone", "timeout", "no-input"}
+var envFlags = []string{"output", "addr", "token-file", "ca-file", "context", "zone", "timeout", "no-input"}
 
 // resolveGlobals fills unset global flags from the environment and validates them.
 func (c *Env) resolveGlobals(cmd *cobra.Command) error {
@@ -182,7 +184,7 @@ func (c *Env) resolveGlobals(cmd *cobra.Command) error {
 		if f == nil || f.Changed || !ok || value == "" {
 			continue
 		}
-		if (name == "addr" || name == "token-file") && cmd.Flags().Changed("context") {
+		if (name == "addr" || name == "token-file" || name == "ca-file") && cmd.Flags().Changed("context") {
 			continue // the --context flag takes precedence over these variables
 		}
 		if err := f.Value.Set(value); err != nil {

@@ -170,7 +170,7 @@ func (c *Env) PrintError(cmd *cobra.Command, err error) {
 	if e.Code == codeUsage && cmd != nil {
 		hint = "run `" + cmd.CommandPath() + " --help` for usage"
 	}
-	if hint != "" && e.Message != InterruptedMessage {
+	if hint = cmp.Or(certificateHint(err), hint); hint != "" && e.Message != InterruptedMessage {
 		c.Note("  %s", hint)
 	}
 }

@@ -1,19 +1,12 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
-	"context"
-	"crypto/tls"
-	"encoding/pem"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
 	"net/http"
-	"net/url"
 	"path/filepath"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/internal/contexts"
@@ -116,23 +109,13 @@ func (c *Env) newClient(useCurrentContext bool, localSettings func() (config.Set
 	if err != nil {
 		return nil, err
 	}
+	local, _ := localSettings() // resolveTarget has reported the error if it matters
 	h := &http.Client{Timeout: c.Timeout}
-	if t.certFile != "" {
-		h.Transport = &http.Transport{TLSClientConfig: pinnedTLSConfig(c, t.certFile), DisableKeepAlives: true}
-	}
-	if u, err := url.Parse(t.addr); err == nil && strings.HasSuffix(u.Hostname(), ".localhost") {
-		h.Transport = &http.Transport{DialContext: dialLoopback, DisableKeepAlives: true}
+	if h.Transport, err = newTransport(c, t, local); err != nil {
+		return nil, err
 	}
 	c.SelectedURL = t.addr
 	return &client.Client{BaseURL: t.addr, Token: token, HTTP: h, TimeZone: c.TimeZone(), Failover: newFailover(c, t.addr, token)}, nil
-}
-
-// dialLoopback connects to a subdomain of localhost as browsers do (RFC 6761). Many system resolvers do not know them.
-func dialLoopback(ctx context.Context, network, addr string) (net.Conn, error) {
-	if host, port, _ := net.SplitHostPort(addr); strings.HasSuffix(host, ".localhost") {
-		addr = net.JoinHostPort("localhost", port)
-	}
-	return new(net.Dialer).DialContext(ctx, network, addr)
 }
 
 // A target is the node that a command sends requests to.
@@ -140,11 +123,12 @@ type target struct {
 	addr          string // base URL
 	tokenFile     string // if empty, no token is sent
 	tokenOptional bool   // tokenFile is only a default, and may be missing
-	certFile      string // the only server certificate to accept; if empty, the system's CAs are used
+	caFile        string // PEM certificates to trust besides the system's
+	isLocal       bool   // addr is the node on this machine
 }
 
 func (c *Env) resolveTarget(useCurrentContext bool, localSettings func() (config.Settings, error)) (target, error) {
-	t := target{tokenFile: c.TokenFile}
+	t := target{tokenFile: c.TokenFile, caFile: c.CAFile}
 	if c.Addr != "" {
 		t.addr = contexts.BaseURL(c.Addr)
 	}
@@ -156,7 +140,7 @@ func (c *Env) resolveTarget(useCurrentContext bool, localSettings func() (config
 		return t, err
 	}
 	if addr := contexts.BaseURL(selected.Addr); selected.Addr != "" && cmp.Or(t.addr, addr) == addr {
-		return target{addr: addr, tokenFile: cmp.Or(t.tokenFile, selected.TokenFile)}, nil
+		return target{addr: addr, tokenFile: cmp.Or(t.tokenFile, selected.TokenFile), caFile: cmp.Or(t.caFile, selected.CAFile)}, nil
 	}
 	s, err := localSettings()
 	if err != nil {
@@ -166,7 +150,7 @@ func (c *Env) resolveTarget(useCurrentContext bool, localSettings func() (config
 		return t, UsageError(c.ServiceDir, "this user cannot read the local node's token; run the command with sudo, or pass --context")
 	}
 	if t.addr == "" {
-		t.addr, t.certFile = localURL(s), s.WebCert
+		t.addr, t.isLocal = localURL(s), true
 	}
 	// Default to the local node's admin.token. If the context uses that same file, use it only for the local
 	// node, so that a context's token is never sent to an unrelated address.
@@ -189,28 +173,19 @@ func (c *Env) selectedContext(useCurrentContext bool) (contexts.Context, error) 
 	return contexts.Context{}, err
 }
 
-// localURL returns the URL at which this machine reaches the node with settings s.
+// localURL returns the URL for requests to the node with settings s, which are sent to [localAddr].
 func localURL(s config.Settings) string {
-	addr := s.Listeners().HTTP
-	if host, port, err := net.SplitHostPort(addr); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
-		addr = net.JoinHostPort("127.0.0.1", port)
+	if s.TLSSource() == config.TLSNone {
+		return "http://" + localAddr(s)
 	}
-	if s.WebCert != "" {
-		return "https://" + addr
-	}
-	return "http://" + addr
+	return cmp.Or(s.NodeURL(), "https://"+localAddr(s))
 }
 
-// pinnedTLSConfig returns a TLS configuration that accepts only a server that presents a certificate from
-// the file. Host names are not checked, because a node's listen address is rarely in its certificate.
-func pinnedTLSConfig(c *Env, file string) *tls.Config {
-	return &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(state tls.ConnectionState) error {
-		text, err := c.ReadFile(file)
-		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-			if bytes.Equal(block.Bytes, state.PeerCertificates[0].Raw) {
-				return nil
-			}
-		}
-		return cmp.Or(err, fmt.Errorf("the server's certificate does not match %s", file))
-	}}
+// localAddr returns the address at which this machine reaches the web port of the node with settings s.
+func localAddr(s config.Settings) string {
+	addr := s.Listeners().HTTP
+	if host, port, err := net.SplitHostPort(addr); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		return net.JoinHostPort("127.0.0.1", port)
+	}
+	return addr
 }

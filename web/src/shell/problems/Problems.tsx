@@ -17,6 +17,10 @@ const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
   "auth/cert_expired": NodeCertificate,
   "auth/cert_not_yet_valid": NodeCertificate,
   web_cert_dates: WebCertificate,
+  web_cert_failed: () =>
+    i18n.t(
+      "This server cannot get a web certificate, so browsers may refuse to connect. Ask an administrator to check it.",
+    ),
   audit_not_sent: AuditNotSent,
   backup_target: () =>
     i18n.t(
