@@ -38,7 +38,7 @@ const (
 type commandRunner struct {
 	node         *Node
 	drainBlocker atomic.Pointer[string] // what a drain is waiting for
-	restarting   atomic.Bool            // the node stops with ErrRestart
+	restarting   atomic.Bool            // the node stops with ErrRestart or for a reload
 
 	// Owned by the goroutine that calls Run:
 	changes       <-chan crm.Change // nil if not subscribed

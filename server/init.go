@@ -3,8 +3,11 @@ package server
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/atlas"
@@ -57,10 +60,33 @@ func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, e
 
 		RecoveryKey: o.RecoveryKey,
 	}
+	if err := beginInit(dir); err != nil {
+		return datadir.Identity{}, fmt.Errorf("%s: %w", op, err)
+	}
 	if err := writeInitialFiles(dir, id, env); err != nil {
 		return datadir.Identity{}, fmt.Errorf("%s: %w", op, err)
 	}
-	return id, datadir.Complete(o.Settings, id, env)
+	if err := datadir.Complete(o.Settings, id, env); err != nil {
+		return datadir.Identity{}, err
+	}
+	return id, errors.Join(datadir.RemoveIfExists(filepath.Join(dir, initMarker)), atomicfile.SyncDir(dir))
+}
+
+// initMarker tells the files of an interrupted Init from those of a node that has lost its node.json.
+const initMarker = "init.incomplete"
+
+// beginInit discards the files of an interrupted Init, or marks a directory that has no identity files.
+func beginInit(dir string) (err error) {
+	exists := func(name string) bool { return !datadir.Missing(filepath.Join(dir, name)) }
+	if !slices.ContainsFunc(datadir.IdentityFiles, exists) {
+		return atomicfile.Write(filepath.Join(dir, initMarker), nil, 0o600)
+	}
+	if exists(initMarker) && !exists("master.db") && !exists("journal.db") {
+		for _, name := range datadir.IdentityFiles {
+			err = errors.Join(err, datadir.RemoveIfExists(filepath.Join(dir, name)))
+		}
+	}
+	return err
 }
 
 func newClusterID(env config.Env) string {

@@ -40,6 +40,7 @@ func (k *sealedKeys) open(n *Node) (err error) {
 			return err
 		}
 	}
+	k.SetClock(n.env.Now)
 	if k.Locked() {
 		k.MarkDisclosed()
 	}
@@ -147,7 +148,7 @@ func UnlockAndOpen(ctx context.Context, s config.Settings, env config.Env) (*Nod
 		}
 	}
 	diskcrypt.WarnOfPlaintext(s.Dir, env)
-	return openWithKeys(s, env, keys)
+	return openInheriting(s, env, inherited{keys: keys})
 }
 
 func awaitUnlock(ctx context.Context, s config.Settings, env config.Env, keys *keystore.Store) error {

@@ -61,7 +61,6 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
-	"github.com/tradepost-crm/tradepost/server/keystore"
 	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/server/nodecert"
 	"github.com/tradepost-crm/tradepost/server/secondcopy"
@@ -132,15 +131,17 @@ type Node struct {
 	app                *app.App
 	plugins            *plugin.Host
 	http               *httpapi.Server
+	httpLoop           *stoppableLoop
 	listener           *webcert.Listener
 }
 
 // Open opens the node in s.Dir and its ports. The node serves no requests until Run is called. On error,
 // nothing is left open.
-func Open(s config.Settings, env config.Env) (*Node, error) { return openWithKeys(s, env, nil) }
+func Open(s config.Settings, env config.Env) (*Node, error) {
+	return openInheriting(s, env, inherited{})
+}
 
-// openWithKeys is Open with a key store that is already open, or nil.
-func openWithKeys(s config.Settings, env config.Env, keys *keystore.Store) (*Node, error) {
+func openInheriting(s config.Settings, env config.Env, from inherited) (*Node, error) {
 	env = env.WithDefaults()
 	if err := s.Validate(); err != nil {
 		return nil, err
@@ -155,7 +156,10 @@ func openWithKeys(s config.Settings, env config.Env, keys *keystore.Store) (*Nod
 	}
 	n := &Node{id: id, settings: s, env: env, registry: prometheus.NewRegistry()}
 	n.keySync.node, n.keyChecker.node, n.gossipKeys.node, n.fleetSync.node = n, n, n, n
-	n.sealedKeys.Store = keys
+	n.sealedKeys.Store = from.keys
+	if env.ConfigProblem != nil && !env.Hosted {
+		n.problems.add(env.ConfigProblem)
+	}
 	n.fleetSync.refreshes = make(chan chan struct{})
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
 	if err := (clockKeeper{n}).open(); err != nil {
@@ -174,6 +178,7 @@ func openWithKeys(s config.Settings, env config.Env, keys *keystore.Store) (*Nod
 	build.WithLabelValues(env.Version, runtime.Version()).Set(1)
 	n.registry.MustRegister(build)
 	if err := n.open(); err != nil {
+		n.commands.restarting.Store(from.keepUnlocked)
 		return nil, errors.Join(err, n.Close())
 	}
 	nodeMetrics{n}.register()
@@ -331,6 +336,7 @@ func (n *Node) openHTTP() (err error) {
 	api := n.apiConfig()
 	api.Rollouts = n.rollouts.open(n)
 	api.Sign = n.cert.SignStatement
+	n.httpLoop = newStoppableLoop(func(ctx context.Context) error { return n.http.Run(ctx, n.listener) })
 	n.http, err = httpapi.New(api)
 	return err
 }
@@ -413,7 +419,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	if n.http != nil {
 		loops = append(loops, n.commands.Run, n.rollouts.Run, n.app.Run, n.accounts.Run, n.auditSync.Run)
 		loops = append(loops, func(ctx context.Context) error { return n.reports.KeepWarm(ctx, n.settings.Path("columns.json")) })
-		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.listener) }, n.loadAccessHistory, n.fleetSync.Run, n.prober.Run)
+		loops = append(loops, n.httpLoop.run, n.loadAccessHistory, n.fleetSync.Run, n.prober.Run)
 	}
 	if n.http != nil && !n.env.Hosted {
 		loops = append(loops, n.listener.Run, webCerts{n}.Run)

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -76,6 +77,9 @@ func (s *Setup) NewLink() (path string, link SetupLink) {
 	s.Restore(link)
 	return "/signin#setup=" + secret, link
 }
+
+// Link returns the valid link, or the zero value.
+func (s *Setup) Link() SetupLink { return *cmp.Or(s.link.Load(), &SetupLink{}) }
 
 // Restore makes link the only valid one.
 func (s *Setup) Restore(link SetupLink) { s.link.Store(&link) }

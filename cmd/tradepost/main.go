@@ -41,7 +41,8 @@ func runProcess() int {
 		Create:   func(name string) (cli.File, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600) },
 		ReadFile: os.ReadFile,
 		DirFS:    os.DirFS, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: os.Exit,
-		CheckRestart: checkRestart, Restart: restart, ConfigDir: os.UserConfigDir,
+		CheckRestart: checkRestart, Restart: func() error { return reexec(os.Args[1:]) }, Exec: reexec,
+		CatchHangup: catchHangup, ConfigDir: os.UserConfigDir,
 	}
 	return run(ctx, process, os.Args[1:])
 }
@@ -60,14 +61,21 @@ func checkRestart(ctx context.Context) error {
 	return nil
 }
 
-// restart re-executes the binary. It resolves the name that the process was started with, so an updated
+func catchHangup() <-chan os.Signal {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGHUP)
+	return signals
+}
+
+// reexec re-executes the binary. It resolves the name that the process was started with, so an updated
 // symlink leads to the new version. The process ID does not change, so no supervisor is involved.
-func restart() error {
+func reexec(args []string) error {
 	file, err := exec.LookPath(os.Args[0])
 	if err != nil {
 		return err
 	}
-	return syscall.Exec(file, os.Args, os.Environ())
+	signal.Ignore(syscall.SIGHUP) // unlike a handler, this lasts until the new binary catches the signal
+	return syscall.Exec(file, append([]string{os.Args[0]}, args...), os.Environ())
 }
 
 // localZone returns this machine's time zone, under its IANA name if it has one.

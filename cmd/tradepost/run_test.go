@@ -26,10 +26,11 @@ func runWithProcess(tb testing.TB, d *testNode, configure func(*cli.Process), st
 	}
 	process := &cli.Process{
 		Stdin: strings.NewReader(stdin), Stdout: &stdout, Stderr: &stderr, Now: func() time.Time { return noon.Add(time.Minute) },
-		LookupEnv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
-		Open:      func(name string) (cli.File, error) { return os.Open(name) },
-		Create:    func(name string) (cli.File, error) { return os.Create(name) },
-		ReadFile:  os.ReadFile, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: func(int) { tb.Error("the command called Exit") },
+		LookupEnv:   func(name string) (string, bool) { v, ok := env[name]; return v, ok },
+		Open:        func(name string) (cli.File, error) { return os.Open(name) },
+		Create:      func(name string) (cli.File, error) { return os.Create(name) },
+		CatchHangup: func() <-chan os.Signal { return nil },
+		ReadFile:    os.ReadFile, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: func(int) { tb.Error("the command called Exit") },
 	}
 	if configure != nil {
 		configure(process)

@@ -16,7 +16,6 @@ overrides: # the font is for Chinese, Japanese and Korean names on invoices
 suggests: [age]
 contents:
   - {src: "${PACKAGE_FILES}/tradepost", dst: /usr/bin/tradepost, expand: true, file_info: {mode: 0755}}
-  - {src: configs/packaging/tradepost.yaml, dst: /etc/tradepost/tradepost.yaml, type: config|noreplace}
   - {src: configs/packaging/tradepost.service, dst: /usr/lib/systemd/system/tradepost.service}
   - {src: configs/packaging/tradepost.sysusers, dst: /usr/lib/sysusers.d/tradepost.conf}
   - {src: docs, dst: /usr/share/doc/tradepost, type: tree}

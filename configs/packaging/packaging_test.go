@@ -8,20 +8,18 @@ import (
 	"testing"
 )
 
-// Bundles are built from the constants and packages from the files, so the two must agree. The scripts in
+// The binary uses the constants and packages use the files, so the two must agree. The scripts in
 // try/ test the packages.
 func TestFilesAgreeWithConstants(t *testing.T) {
 	for file, wants := range map[string][]string{
 		"tradepost.service": {
-			"ExecStart=" + Binary + " serve --config " + Config + "\n",
+			"ExecStart=" + Binary + " serve --dir " + Dir + "\n",
 			"User=" + User + "\n",
 			"StateDirectory=" + filepath.Base(Dir) + "\n",
 		},
 		"tradepost.sysusers": {"u " + User + " ", Dir},
-		"tradepost.yaml":     {"dir: " + Dir + "\n"},
-		"nfpm.yaml":          {"dst: " + Binary + ",", "dst: " + Config + ","},
+		"nfpm.yaml":          {"dst: " + Binary + ","},
 		"Containerfile":      {`ENTRYPOINT ["` + Binary + `"]`, "VOLUME " + Dir + "\n"},
-		"../../Makefile":     {"-t " + Image + ":"},
 	} {
 		text, err := os.ReadFile(file)
 		if err != nil {

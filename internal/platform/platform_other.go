@@ -25,3 +25,6 @@ func FreeBytes(string) (int64, error) { return 0, errors.ErrUnsupported }
 
 // SameFileSystem returns false.
 func SameFileSystem(_, _ string) bool { return false }
+
+// BecomeOwner does nothing.
+func BecomeOwner(string) error { return nil }

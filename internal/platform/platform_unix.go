@@ -3,6 +3,7 @@
 package platform
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"syscall"
@@ -40,4 +41,17 @@ func DiskSpace(dir string) (free, total int64, err error) {
 func SameFileSystem(a, b string) bool {
 	var first, second syscall.Stat_t
 	return syscall.Stat(a, &first) == nil && syscall.Stat(b, &second) == nil && first.Dev == second.Dev
+}
+
+// BecomeOwner permanently makes a process of root run as the owner of path. For other users it does nothing.
+func BecomeOwner(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	uid, gid := Owner(info)
+	if os.Geteuid() != 0 || uid == 0 {
+		return nil
+	}
+	return errors.Join(syscall.Setgroups(nil), syscall.Setgid(gid), syscall.Setuid(uid))
 }

@@ -48,6 +48,9 @@ type Env struct {
 	// restarts the process, and Run never returns ErrRestart.
 	Restartable func(context.Context) error
 
+	// ConfigProblem returns why the last reload was not fully applied, or nil. It is nil if nothing reloads.
+	ConfigProblem func() *api.NodeProblem
+
 	Hosted bool         // the node is a master that shares its process with other organizations
 	Quota  api.OrgQuota // limits of a hosted node
 

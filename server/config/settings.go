@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/netip"
 	"os"
@@ -191,6 +192,12 @@ func (s *Settings) LoadEnv(lookup func(string) (string, bool)) {
 			*field = v
 		}
 	}
+}
+
+// Level returns the log level of valid settings.
+func (s *Settings) Level() (level slog.Level) {
+	_ = level.UnmarshalText([]byte(s.LogLevel))
+	return level
 }
 
 // TPMOff is the value of [Settings.TPM] that disables the TPM.

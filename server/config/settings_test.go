@@ -18,7 +18,7 @@ func TestSettings_Samples(t *testing.T) {
 	if err != nil || len(files) < 2 {
 		t.Fatalf("got sample files %v, %v, want at least 2", files, err)
 	}
-	for _, f := range append(files, "../../configs/packaging/tradepost.yaml") {
+	for _, f := range files {
 		s := config.Default()
 		if err := s.LoadFile(f); err != nil {
 			t.Errorf("%s: %v", f, err)

@@ -109,6 +109,9 @@ func RemoveIfExists(path string) error {
 	return nil
 }
 
+// StartMessageFile holds the link that a master printed when it started, for the command that started its service.
+const StartMessageFile = "start.txt"
+
 // ClockFile holds the last time that the node knew.
 const ClockFile = "clock.json"
 

@@ -151,13 +151,8 @@ func nodeSettings(o *org) (config.Settings, error) {
 		id, _ := datadir.ReadIdentity(o.nodeDir()) // keeps apart two organizations that have had the same name; opening reports an error
 		s.Backup.Target = s3.Join(s.Backup.Target, o.name+"."+id.Cluster)
 	}
-	if file := filepath.Join(o.dir, "settings.yaml"); !datadir.Missing(file) {
-		if err := s.LoadFile(file); err != nil {
-			return s, err
-		}
-		if !reflect.DeepEqual(hostOnly(s), hostOnly(shared)) {
-			return s, config.Invalid(file, "an organization cannot set dir, listen, advertise, url, web_cert, web_key, acme, files or host; remove them")
-		}
+	if err := o.overrideSettings(&s); err != nil {
+		return s, err
 	}
 	if s.Files.Bucket != "" { // the cluster ID alone would not isolate it: a node that moves in brings its own
 		s.Files.Bucket = s3.Join(s.Files.Bucket, o.name)
@@ -167,6 +162,20 @@ func nodeSettings(o *org) (config.Settings, error) {
 	s.Advertise = shared.Advertised()
 	s.WebCert, s.WebKey, s.BehindProxy = "", "", true
 	return s, nil
+}
+
+func (o *org) settingsFile() string { return filepath.Join(o.dir, "settings.yaml") }
+
+// overrideSettings applies the organization's settings file, if it has one.
+func (o *org) overrideSettings(s *config.Settings) error {
+	file, shared := o.settingsFile(), hostOnly(*s)
+	if datadir.Missing(file) {
+		return nil
+	}
+	if err := s.LoadFile(file); err != nil || reflect.DeepEqual(hostOnly(*s), shared) {
+		return err
+	}
+	return config.Invalid(file, "an organization cannot set dir, listen, advertise, url, web_cert, web_key, acme, files or host; remove them")
 }
 
 // hostOnly returns the settings that an organization cannot override.

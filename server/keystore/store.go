@@ -66,10 +66,11 @@ func Open(settings config.Settings, env config.Env) (s *Store, err error) {
 	if settings.TPM != config.TPMOff {
 		s.tpm = tpm.Device(settings.TPM)
 	}
-	if s.Fields, err = keyring.Open(keyring.Config{Now: env.Now, KeepOrphans: true}); err != nil {
+	now := func() time.Time { return s.env.Now() }
+	if s.Fields, err = keyring.Open(keyring.Config{Now: now, KeepOrphans: true}); err != nil {
 		return nil, err
 	}
-	if s.Gossip, err = keyring.Open(keyring.Config{Now: env.Now}); err != nil {
+	if s.Gossip, err = keyring.Open(keyring.Config{Now: now}); err != nil {
 		return nil, err
 	}
 	f, err := readFile(s.path)
@@ -81,6 +82,9 @@ func Open(settings config.Settings, env config.Env) (s *Store, err error) {
 	s.unlockWithTPM()
 	return s, nil
 }
+
+// SetClock gives the store the clock of a node that opens after it. It must not run concurrently with other methods.
+func (s *Store) SetClock(now func() time.Time) { s.env.Now = now }
 
 // Locked reports whether the file has keys that the node has neither unlocked nor fetched again.
 func (s *Store) Locked() bool { return s.locked.Load() }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"io/fs"
+	"os"
 	"time"
 )
 
@@ -34,7 +35,11 @@ type Process struct {
 	// CheckRestart returns an error if Restart would fail. It is nil if the command runs inside another
 	// program, such as a test.
 	CheckRestart func(context.Context) error
-	Restart      func() error // replaces this process with the binary on disk
+	Restart      func() error              // replaces this process with the binary on disk
+	Exec         func(args []string) error // is Restart with other arguments
+
+	// CatchHangup keeps SIGHUP from ending the process, and returns a channel that receives it.
+	CatchHangup func() <-chan os.Signal
 }
 
 // A File is an *os.File or a test substitute.

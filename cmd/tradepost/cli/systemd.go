@@ -54,9 +54,13 @@ func keepNotifying(ctx context.Context, interval time.Duration, status func(cont
 		if err != nil {
 			s.NotReady = err.Error()
 		}
+		state := cmp.Or(s.NotReady, "serving")
+		if len(s.Problems) > 0 && s.NotReady == "" {
+			state += ". " + s.Problems[0].Message
+		}
 		wait := readyPollInterval
 		if readySent = readySent || s.Ready || time.Since(start) >= readyTimeout; readySent {
-			notify("READY=1\nWATCHDOG=1\nSTATUS=" + s.Role + " at " + s.Site + ": " + Sanitize(cmp.Or(s.NotReady, "serving")))
+			notify("READY=1\nWATCHDOG=1\nSTATUS=" + s.Role + " at " + s.Site + ": " + Sanitize(state))
 			wait = interval
 		}
 		select {

@@ -13,7 +13,9 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/cluster"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 )
 
@@ -29,6 +31,9 @@ func localNodeCommand(c *cli.Env, cmd *cobra.Command, run func(cmd *cobra.Comman
 	cmd.Args = cli.WantArgs()
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := loadSettings(c, &sf, cmd.Flags())
+		if err == nil && datadir.HasNode(s.Dir) {
+			err = platform.BecomeOwner(s.Dir) // the kernel ties a disk key to the user who added it
+		}
 		if err != nil {
 			return err
 		}
@@ -61,8 +66,8 @@ func encryptionUnlock(c *cli.Env) *cobra.Command {
 	return localNodeCommand(c, &cobra.Command{
 		Use:   "unlock",
 		Short: "Unlock a replica's data, using an unlock key if offline",
-		Long: `Unlock the encrypted data directory of a local replica. Run this command as the user
-that runs the node.
+		Long: `Unlock the encrypted data directory of a local replica. Run this command with sudo,
+or as the user that runs the node.
 
 The command first requests the key from the masters. If none responds, ask an admin to
 run "tradepost node encryption unlock-key" and read you the result. Enter the key at

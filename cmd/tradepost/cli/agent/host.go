@@ -1,15 +1,15 @@
 package agent
 
 import (
-	"context"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/host"
+	"github.com/tradepost-crm/tradepost/server/reload"
 )
 
 func hostCommand(c *cli.Env) *cobra.Command {
@@ -26,19 +26,19 @@ own subdomain of --url, and its own data, keys and users. Manage them with
 	}
 	sf.register(cmd, "gossip", "advertise-gossip", "relay")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		s, err := loadSettings(c, &sf, cmd.Flags())
+		cfg, err := reloadConfig(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
 		tuneRuntime(c)
-		h, err := host.Open(s, nodeEnv(c, s))
+		sv, err := reload.Open(cfg, func(env config.Env) (reload.Service, error) {
+			h, err := host.Open(cfg.Settings, env)
+			return host.Reloadable{Host: h}, err
+		})
 		if err != nil {
 			return err
 		}
-		defer h.Close()
-		return cli.RunSupervised(cmd.Context(), c, h.Run, func(context.Context) (api.Status, error) {
-			return api.Status{Ready: true, Role: "host", Site: h.Addresses().HTTP}, nil
-		})
+		return cli.RunSupervised(cmd.Context(), c, sv.Run, sv.Status)
 	}
 	return cmd
 }

@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io"
 
@@ -35,19 +37,19 @@ func printIdentity(c *cli.Env, id datadir.Identity, dir, recoveryKey string) err
 }
 
 func initCommand(c *cli.Env) *cobra.Command {
-	var sf settingsFlags
+	var sf startFlags
 	var o server.InitOptions
 	cmd := &cobra.Command{
 		Use:   "init --site NAME",
 		Short: "Create a new cluster and its first master",
 		Long: `Initialize the data directory of a new cluster's first master. This creates the cluster
-CA, the node certificate, a gossip key and the first API token (admin.token). Run
-"tradepost serve" afterward to start the cluster and get the link that creates the first admin.
+CA, the node certificate, a gossip key and the first API token (admin.token). When the master
+starts, it prints the link that creates the first admin.
 
 The command prints the recovery key once. You need it to restore a backup, so keep it
 away from the server.`,
-		Example: `  tradepost init --site hq --city Lisbon --dir /var/lib/tradepost
-  tradepost serve --dir /var/lib/tradepost`,
+		Example: `  sudo tradepost init --site hq --city London --url https://hq1.example.com --start
+  tradepost init --site hq`,
 		Args: cli.WantArgs(),
 	}
 	sf.register(cmd, "relay")
@@ -58,19 +60,45 @@ away from the server.`,
 			return cli.UsageError("--site", "flag is required; pass the site of the first master, such as --site hq")
 		}
 		var err error
-		if o.Settings, err = loadSettings(c, &sf, cmd.Flags()); err != nil {
+		if o.Settings, err = sf.prepare(c, cmd); err != nil {
 			return err
 		}
-		var secret string
-		if secret, o.RecoveryKey, err = keyring.NewRecoveryKey(); err != nil {
-			return err
+		if sf.start && datadir.HasNode(o.Settings.Dir) {
+			err = continueInit(c, o)
+		} else {
+			err = initCluster(cmd.Context(), c, o)
 		}
-		id, err := server.Init(cmd.Context(), o, config.Env{Now: c.Now})
 		if err != nil {
 			return err
 		}
-		c.Note("Next: %s", startCommandLine(c, o.Settings))
-		return printIdentity(c, id, o.Settings.Dir, secret)
+		return sf.finish(cmd.Context(), c, o.Settings, true)
 	}
 	return cmd
+}
+
+func initCluster(ctx context.Context, c *cli.Env, o server.InitOptions) (err error) {
+	var secret string
+	if secret, o.RecoveryKey, err = keyring.NewRecoveryKey(); err != nil {
+		return err
+	}
+	id, err := server.Init(ctx, o, config.Env{Now: c.Now})
+	if err != nil {
+		return err
+	}
+	return printIdentity(c, id, o.Settings.Dir, secret)
+}
+
+// continueInit saves the settings of a master that the same command has created before.
+func continueInit(c *cli.Env, o server.InitOptions) error {
+	dir := o.Settings.Dir
+	id, err := datadir.ReadIdentity(dir)
+	if err != nil {
+		return err
+	}
+	if id.Node != 1 || id.Site != o.Site || id.Cluster != cmp.Or(o.Cluster, id.Cluster) {
+		return datadir.Errorf("init", dir, "the directory contains %s %d at site %s; start it with `%s`, or choose another directory",
+			id.Role, id.Node, id.Site, startCommandLine(c, o.Settings))
+	}
+	c.Note("Continuing with the cluster in %s. If you lack its recovery key, create a new one in Settings > Company.", dir)
+	return datadir.SaveSettings(o.Settings)
 }

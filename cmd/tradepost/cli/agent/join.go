@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -10,13 +11,14 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // maxJoinFileBytes is the maximum size of a join token file.
 const maxJoinFileBytes = 64 << 10
 
 func joinCommand(c *cli.Env) *cobra.Command {
-	var sf settingsFlags
+	var sf startFlags
 	var file string
 	cmd := &cobra.Command{
 		Use:   "join [TOKEN | -]",
@@ -38,7 +40,7 @@ the other masters can reach each other. If anything fails, fix it and repeat the
 		if err != nil {
 			return err
 		}
-		s, err := loadSettings(c, &sf, cmd.Flags())
+		s, err := sf.prepare(c, cmd)
 		if err != nil {
 			return err
 		}
@@ -48,12 +50,18 @@ the other masters can reach each other. If anything fails, fix it and repeat the
 			ctx, cancel = cli.WithTimeout(ctx, c)
 			defer cancel()
 		}
+		isRepeated := datadir.HasNode(s.Dir)
 		id, err := server.Join(ctx, s, joinToken, config.Env{Now: c.Now, Logger: newLogger(c, s)})
 		if err != nil {
 			return err
 		}
-		c.Note("Next: %s", startCommandLine(c, s))
-		return printIdentity(c, id, s.Dir, "")
+		if isRepeated { // the flags may correct why the node did not start
+			err = datadir.SaveSettings(s)
+		}
+		if err = cmp.Or(err, printIdentity(c, id, s.Dir, "")); err != nil {
+			return err
+		}
+		return sf.finish(cmd.Context(), c, s, false)
 	}
 	return cmd
 }

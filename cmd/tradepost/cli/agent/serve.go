@@ -5,27 +5,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"log/slog"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/diskcrypt"
+	"github.com/tradepost-crm/tradepost/server/reload"
 )
 
-// restartIfRequested re-executes the binary if runErr, the error that the node stopped with, is
-// server.ErrRestart. Otherwise it returns runErr. If a requested restart fails or is canceled, it locks
-// the data directory if that is encrypted.
-func restartIfRequested(ctx context.Context, c *cli.Env, dir string, runErr error) (err error) {
-	if !errors.Is(runErr, server.ErrRestart) {
-		return runErr
-	}
-	if ctx.Err() == nil { // do not restart if a shutdown signal arrived in the meantime
+// restartOrLock re-executes the binary if runErr, the error that the node stopped with, is server.ErrRestart.
+// Otherwise it returns runErr. It locks an encrypted data directory, which a failed restart or reload leaves unlocked.
+func restartOrLock(ctx context.Context, c *cli.Env, dir string, runErr error) (err error) {
+	switch {
+	case runErr == nil:
+		return nil
+	case !errors.Is(runErr, server.ErrRestart):
+		err = runErr
+	case ctx.Err() == nil: // do not restart if a shutdown signal arrived in the meantime
 		err = fmt.Errorf("restart the process: %w", c.Restart())
 	}
 	if lockErr := diskcrypt.Lock(dir); crm.CodeOf(lockErr) != crm.CodeNotFound {
@@ -46,67 +50,80 @@ cluster; "tradepost init" does.
 While the cluster has no users, a master prints a setup link at each start. Open it in a
 browser to create the first admin. It works once, within 24 hours.
 
-Settings are taken from these sources, highest precedence first: flags, TRADEPOST_*
-environment variables (such as TRADEPOST_LISTEN_HTTP), the --config file, and defaults.
-Addresses default to those passed to init or join.`,
-		Example: `  tradepost serve --dir /var/lib/tradepost
-  tradepost serve --config /etc/tradepost/tradepost.yaml`,
-		Args: cli.WantArgs(),
+Settings come from these sources, highest precedence first: flags, TRADEPOST_* environment
+variables (such as TRADEPOST_URL), the --config file, and tradepost.yaml in --dir, which init
+and join write. SIGHUP reloads them. An invalid change is reported, and changes nothing.`,
+		Example: `  tradepost serve --dir /var/lib/tradepost`,
+		Args:    cli.WantArgs(),
 	}
 	sf.register(cmd)
 	ff.register(cmd)
 	dryRun := cmd.Flags().Bool("dry-run", false, "check that the node would start, then exit; nodes run this check before a restart")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		s, err := loadSettings(c, &sf, cmd.Flags())
-		if err == nil && ff.await && !*dryRun {
-			if !awaitNode(cmd.Context(), c, ff, s) {
-				return nil
-			}
-			s, err = loadSettings(c, &sf, cmd.Flags()) // init stores addresses
-		}
+		ctx := cmd.Context()
+		cfg, err := reloadConfig(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
 		if *dryRun {
-			_, err := datadir.ReadIdentity(s.Dir)
-			return cmp.Or(s.CheckStart(), err)
-		}
-		env := nodeEnv(c, s)
-		if err := joinIfMissing(cmd.Context(), c, ff, s, env); err != nil {
+			_, err := datadir.ReadIdentity(cfg.Settings.Dir)
 			return err
 		}
-		env.Restartable = c.CheckRestart
-		if err := server.Seed(cmd.Context(), s, env); err != nil {
+		if ff.await && !awaitNode(ctx, c, ff, cfg.Settings) {
+			return nil
+		}
+		if err := joinIfMissing(ctx, c, ff, cfg.Settings, cfg.Env); err != nil {
 			return err
 		}
-		n, err := server.UnlockAndOpen(cmd.Context(), s, env)
-		if err != nil {
+		if cfg.Settings, err = cfg.Load(); err != nil { // init and join save settings
 			return err
 		}
-		return restartIfRequested(cmd.Context(), c, s.Dir, errors.Join(runNode(cmd.Context(), c, n), n.Close()))
+		return serveNode(ctx, c, cfg)
 	}
 	return cmd
 }
 
-// runNode runs a node, and at a master prints the link for setup or sign-in.
-func runNode(ctx context.Context, c *cli.Env, n *server.Node) error {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	wg.Go(func() {
-		if link, isSetup := server.AwaitStartLink(ctx, n); isSetup {
-			fmt.Fprintf(c.Stdout, "\nOpen this link to set up your company. It works once, within 24 hours:\n\n  %s\n\n", link)
-		} else if link != "" {
-			fmt.Fprintf(c.Stdout, "Sign in at %s\n", link)
+func serveNode(ctx context.Context, c *cli.Env, cfg reload.Config) error {
+	s := cfg.Settings
+	cfg.Env.Restartable = c.CheckRestart
+	if err := server.Seed(ctx, s, cfg.Env); err != nil {
+		return err
+	}
+	announce := func(link string, isSetup bool) {
+		message := "Sign in at " + link + "\n"
+		if isSetup {
+			message = "\nOpen this link to set up your company. It works once, within 24 hours:\n\n  " + link + "\n\n"
 		}
+		fmt.Fprint(c.Stdout, message)
+		if err := atomicfile.Write(s.Path(datadir.StartMessageFile), []byte(message), 0o600); err != nil {
+			cfg.Env.Logger.Warn("failed to save the link", "error", err)
+		}
+	}
+	sv, err := reload.Open(cfg, func(env config.Env) (reload.Service, error) {
+		n, err := server.UnlockAndOpen(ctx, s, env)
+		return &server.Reloadable{Node: n, Announce: announce}, err
 	})
-	return cli.RunSupervised(ctx, c, n.Run, n.Status)
+	if err == nil {
+		err = restartOrLock(ctx, c, s.Dir, cli.RunSupervised(ctx, c, sv.Run, sv.Status))
+	}
+	return cmp.Or(err, datadir.ChownToDirOwner(s, ".")) // root may have run the service's node by hand
+}
+
+// reloadConfig loads the settings of a node or host that runs in this process. From then on, SIGHUP reloads them.
+func reloadConfig(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (cfg reload.Config, err error) {
+	cfg.Signals, cfg.Level = c.CatchHangup(), new(slog.LevelVar)
+	cfg.Load = func() (config.Settings, error) { return loadStartableSettings(c, sf, flags) }
+	if cfg.Settings, err = cfg.Load(); err == nil {
+		cfg.Level.Set(cfg.Settings.Level())
+		cfg.Env = envWithLogger(c, newLoggerAt(c, cfg.Settings, cfg.Level))
+	}
+	return cfg, err
 }
 
 // nodeEnv returns the clock, logger and fatal error handler for a node that runs in this process.
-func nodeEnv(c *cli.Env, s config.Settings) config.Env {
-	log := newLogger(c, s)
+func nodeEnv(c *cli.Env, s config.Settings) config.Env { return envWithLogger(c, newLogger(c, s)) }
+
+func envWithLogger(c *cli.Env, log *slog.Logger) config.Env {
 	return config.Env{Now: c.Now, Monotonic: time.Now, Version: c.Version, Logger: log, Fatal: func(err error) {
 		log.Error("fatal error, exiting", "error", err)
 		c.Exit(cli.ExitFailed)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/systemd"
 )
 
 // settingsFlags are the flags of the commands that create or run a node. The order of precedence is flags,
@@ -112,6 +113,15 @@ func loadSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.S
 	return s, withOrigin(c, s, flags, s.Validate())
 }
 
+// loadStartableSettings is loadSettings with the checks of [config.Settings.CheckStart].
+func loadStartableSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.Settings, error) {
+	s, err := loadSettings(c, sf, flags)
+	if err != nil {
+		return s, err
+	}
+	return s, withOrigin(c, s, flags, s.CheckStart())
+}
+
 // serveArgs returns the arguments that run a node whose settings are saved.
 func serveArgs(s config.Settings) []string {
 	args := []string{"serve", "--dir", s.Dir}
@@ -123,6 +133,9 @@ func serveArgs(s config.Settings) []string {
 
 // startCommandLine returns the command line that starts a node whose settings are saved.
 func startCommandLine(c *cli.Env, s config.Settings) string {
+	if isServiceDir(c, s.Dir) && s.ExtraFile == "" && systemd.Installed() {
+		return "sudo systemctl enable --now tradepost"
+	}
 	line := "tradepost"
 	for _, arg := range serveArgs(s) {
 		line += " " + shellQuote(arg)
@@ -143,11 +156,9 @@ func shellQuote(s string) string {
 
 // newLogger returns a node's logger. It writes to standard error, because standard output is reserved for
 // data.
-func newLogger(c *cli.Env, s config.Settings) *slog.Logger {
-	var level slog.Level
-	if err := level.UnmarshalText([]byte(s.LogLevel)); err != nil {
-		panic("invalid log level " + s.LogLevel) // unreachable: Settings.Validate rejects invalid levels
-	}
+func newLogger(c *cli.Env, s config.Settings) *slog.Logger { return newLoggerAt(c, s, s.Level()) }
+
+func newLoggerAt(c *cli.Env, s config.Settings, level slog.Leveler) *slog.Logger {
 	options := &slog.HandlerOptions{Level: level}
 	if s.LogFormat == "json" {
 		return slog.New(slog.NewJSONHandler(c.Stderr, options))

@@ -1,0 +1,90 @@
+package server
+
+import (
+	"context"
+	"sync"
+
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/keystore"
+	"github.com/tradepost-crm/tradepost/server/reload"
+)
+
+// Reloadable is a node with HTTP as a [reload.Service]. Its successor takes over what a restart would lose: the unlocked
+// keys and disk, and the setup link.
+type Reloadable struct {
+	*Node
+	// Announce receives the result of [AwaitStartLink] at a master, and again if a reload changes the URL.
+	Announce func(link string, isSetup bool)
+
+	announced bool
+}
+
+// inherited is the state that a node does not open itself. Each field is optional.
+type inherited struct {
+	keys         *keystore.Store
+	keepUnlocked bool // if opening fails, because another attempt follows
+}
+
+// Run is [Node.Run].
+func (r *Reloadable) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if !r.announced {
+		wg.Go(func() {
+			link, isSetup := AwaitStartLink(ctx, r.Node)
+			if r.announced = link != ""; r.announced {
+				r.Announce(link, isSetup)
+			}
+		})
+	}
+	return r.Node.Run(ctx)
+}
+
+// Check implements [reload.Service].
+func (*Reloadable) Check(config.Settings) ([]string, error) { return nil, nil }
+
+// Drain implements [reload.Service].
+func (r *Reloadable) Drain() {
+	r.commands.restarting.Store(true)
+	r.httpLoop.stopAndWait()
+}
+
+// Reopen implements [reload.Service].
+func (r *Reloadable) Reopen(s config.Settings, env config.Env) (reload.Service, error) {
+	n, err := openInheriting(s, env, inherited{keys: r.sealedKeys.Store, keepUnlocked: true})
+	if err != nil {
+		return nil, err
+	}
+	if setup := r.accounts.Setup; setup != nil {
+		n.accounts.Setup.Restore(setup.Link())
+	}
+	return &Reloadable{Node: n, Announce: r.Announce, announced: r.announced && s.NodeURL() == r.settings.NodeURL()}, nil
+}
+
+// A stoppableLoop is a loop of the node that can end before the others.
+type stoppableLoop struct {
+	stopped context.Context
+	stop    context.CancelFunc
+	done    chan struct{}
+	loop    func(context.Context) error
+}
+
+func newStoppableLoop(loop func(context.Context) error) *stoppableLoop {
+	stopped, stop := context.WithCancel(context.Background())
+	return &stoppableLoop{stopped, stop, make(chan struct{}), loop}
+}
+
+func (l *stoppableLoop) run(ctx context.Context) error {
+	defer close(l.done)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(l.stopped, cancel)()
+	return l.loop(ctx)
+}
+
+func (l *stoppableLoop) stopAndWait() {
+	l.stop()
+	<-l.done
+}
