@@ -27,7 +27,7 @@ import (
 
 // Server timeouts.
 const (
-	headerTimeout = 10 * time.Second
+	headerTimeout = 60 * time.Second // also for the TLS handshake, whose certificates take over 10 seconds at 2.4 kbit/s
 	readTimeout   = 60 * time.Second // for reading the body; its expiry also cancels the handler, so it must exceed api.MaxWait and app.CommitTimeout
 	writeTimeout  = 90 * time.Second
 	idleTimeout   = 2 * time.Minute
