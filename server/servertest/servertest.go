@@ -11,9 +11,12 @@
 package servertest
 
 import (
+	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,7 +46,15 @@ func Env() config.Env {
 	} else {
 		useHost(&env, virtualHost)
 	}
-	return env.WithDefaults()
+	env = env.WithDefaults()
+	dial := env.Dial
+	env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		if strings.Contains(addr, "example.com:") { // a branch falls back to its master's URL, which must not leave the machine
+			return nil, &net.DNSError{Err: "no such host", Name: addr, IsNotFound: true}
+		}
+		return dial(ctx, addr)
+	}
+	return env
 }
 
 // Settings returns the default settings with a new directory, free ports and no gossip.
