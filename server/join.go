@@ -58,8 +58,9 @@ func Join(ctx context.Context, s config.Settings, joinString string, env config.
 	if role.AssignedRole() == auth.RoleMaster {
 		req.Raft = s.Advertised().Raft
 	}
-	env.Dial = datadir.Identity{MasterURLs: parsed.MasterURLs}.Dialer(s, env.Dial).Dial
-	resp, err := joinAnyMaster(ctx, parsed.Endpoints, auth.PinnedTLS(parsed.CAPin, env.Now, auth.ALPNJoin), req, env)
+	tunneling := env
+	tunneling.Dial = datadir.Identity{MasterURLs: parsed.MasterURLs}.Dialer(s, env.Dial).Dial
+	resp, err := joinAnyMaster(ctx, parsed.Endpoints, auth.PinnedTLS(parsed.CAPin, env.Now, auth.ALPNJoin), req, tunneling)
 	if err != nil {
 		return datadir.Identity{}, err
 	}

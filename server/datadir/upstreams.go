@@ -24,7 +24,8 @@ func (id Identity) Upstreams(s config.Settings) (addrs []string) {
 	return addrs
 }
 
-// Dialer returns a dialer that falls back to id.MasterURLs. It opens its TCP connections with dial.
+// Dialer returns a dialer that falls back to id.MasterURLs. It opens its TCP connections with dial, which must not be
+// another such dialer.
 func (id Identity) Dialer(s config.Settings, dial peer.DialFunc) *tunnel.Dialer {
 	dialOthers := func(ctx context.Context, addr string) (net.Conn, error) {
 		// A master behind a reverse proxy may have a loopback sync address, at which a relay would reach itself.
