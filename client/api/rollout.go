@@ -12,7 +12,8 @@ import (
 // RolloutOptions say how a plan is applied.
 type RolloutOptions struct {
 	Hold   time.Duration // how long to monitor each step of a traffic shift
-	DryRun bool          // validate without starting the rollout
+	DryRun bool          // validate without starting the rollout; needs no consent
+	planfile.Consent
 }
 
 // A RolloutPhase is the state of a rollout.
@@ -105,7 +106,8 @@ type RollbackRequest struct {
 // RolloutSettings are the settings of a request that starts a rollout.
 type RolloutSettings struct {
 	Hold   *Duration `json:"hold,omitempty" doc:"How long each step of a traffic shift is monitored; 30s by default, at most 24h"`
-	DryRun bool      `json:"dry_run,omitempty" doc:"Validate without changing anything"`
+	DryRun bool      `json:"dry_run,omitempty" doc:"Validate without changing anything; needs no consent"`
+	planfile.Consent
 }
 
 // A RolloutRequest applies a plan.

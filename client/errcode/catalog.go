@@ -263,6 +263,8 @@ var Catalog = []Group{
 			"Plan again."},
 		{"plan_unsafe", 409, ExitFailed, "A step would violate quorum, survival or residency, or a required voter is down.",
 			"Bring the master back online, or plan without it."},
+		{"plan_needs_consent", 409, ExitFailed, "A site would lose offline editing, or a branch would get all data and the CA key.",
+			"Change the plan, or name the sites with `--allow-online-only` or `--allow-master`."},
 		{"rollout_active", 409, ExitFailed, "Another plan is being applied.",
 			"Follow it with `tradepost apply`, or end it with `tradepost plan rollback` or `tradepost plan abort`."},
 		{"backup_target", 503, ExitUnavailable, "The backup directory or bucket cannot be read or written.",

@@ -55,15 +55,17 @@ func TestAdminCommands(t *testing.T) {
 	t.Run("wan", func(t *testing.T) {
 		wantOutput(t, d, "between 2 locations", "wan", "import", tempCSV(t, "from,to,rtt_ms\nfaro,porto,12\n"))
 		wantOutput(t, d, "faro i12.0 porto i12.0", "wan", "matrix", "faro", "porto")
-		wantOutput(t, d, "faro,porto,12 porto,faro,12", "wan", "export")
+		saved := tempCSV(t, "")
+		mustRun(t, d, "wan", "matrix", "--save", saved)
+		wantContains(t, string(readFile(t, saved)), "faro,porto,12", "porto,faro,12")
 		mustRun(t, d, "wan", "import", "--clear")
-		if got := mustRun(t, d, "wan", "export"); strings.Contains(got, "faro") {
+		if got := mustRun(t, d, "wan", "matrix"); strings.Contains(got, "faro") {
 			t.Errorf("after --clear: got %q", got)
 		}
 		wantOutput(t, d, "here hq (1) http", "wan", "probe", "--from-here")
 	})
 	t.Run("cluster", func(t *testing.T) {
-		wantOutput(t, d, "No plan has been applied.", "plan", "history")
+		wantOutput(t, d, "No plan has been applied.", "plan", "status")
 		wantFailure(t, d, "9: no such node", "node", "restart", "9", "--yes")
 	})
 	t.Run("webhook", func(t *testing.T) {

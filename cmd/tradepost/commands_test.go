@@ -343,9 +343,9 @@ func TestOperatorCommands(t *testing.T) {
 	t.Parallel()
 	d := newTestNode(t, withWAN)
 	mustRun(t, d, "wan", "cut", "tokyo")
-	wantContains(t, mustRun(t, d, "wan", "show"), "255.5 ms", "offline")
+	wantContains(t, mustRun(t, d, "wan", "links"), "255.5 ms", "offline")
 	mustRun(t, d, "wan", "heal")
-	wantContains(t, mustRun(t, d, "wan", "show"), "online")
+	wantContains(t, mustRun(t, d, "wan", "links"), "online")
 
 	mustRun(t, d, "site", "add", "faro")
 	if out := mustRun(t, d, "node", "add", "faro"); !strings.HasPrefix(out, "tpj1.") || len(strings.Fields(out)) != 1 {

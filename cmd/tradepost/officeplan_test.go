@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -12,7 +10,9 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/atlas"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/demo"
@@ -32,8 +32,8 @@ func TestOfficePlan_OutputMatchesDocs(t *testing.T) {
 	if !strings.Contains(string(readFile(t, "../../docs/operations/placement.md")), "$ tradepost plan offices.csv\n"+out+"```") {
 		t.Errorf("the output differs from the docs:\n%s", out)
 	}
-	if shown := mustRun(t, nil, "plan", "show", plan); shown != out {
-		t.Errorf("plan show differs:\n%s", shown)
+	if shown := mustRun(t, nil, "plan", plan); shown != out {
+		t.Errorf("the saved plan differs:\n%s", shown)
 	}
 	if page := readFile(t, strings.TrimSuffix(list, ".csv")+"-plan.html"); !strings.Contains(string(page), "<svg") {
 		t.Error("the report has no drawing")
@@ -53,7 +53,7 @@ func TestOfficePlan_BadInputWritesNothing(t *testing.T) {
 			"offices.csv:3: people is 0",
 			"3 problems",
 		}},
-		{good, "--nodes=4", []string{"cannot place 4 nodes"}},
+		{good, "--nodes=6", []string{"cannot place 6 nodes"}},
 		{good, "--masters=2", []string{"must be 1, 3, 5 or 7"}},
 		{good, "--hourly-cost=NaN", []string{"must be greater than 0"}},
 		{good, "--rtt=cluster", []string{"applies only to a placement spec"}},
@@ -77,50 +77,82 @@ func TestOfficePlan_SpecKnowsEveryCity(t *testing.T) {
 	}
 }
 
-// TestOfficePlan_Applies plans without a cluster, and applies that file to one with a single master.
-func TestOfficePlan_Applies(t *testing.T) {
+// Five offices are planned without a cluster, and that file is applied to a head office with one master.
+func TestOfficePlan_KampalaSavesOffline(t *testing.T) {
 	if testing.Short() {
-		t.Skip("slow: runs a rollout on a cluster")
+		t.Skip("slow: runs rollouts on clusters")
 	}
-	list, plan := writeOfficeList(t, "city,people\nMadrid,90\nParis,80\nWarszawa,40\nDubai,20\nAbu Dhabi,1\n")
-	mustRun(t, nil, "plan", list, "--save", plan)
+	branches := []string{"Leeds", "Nairobi", "Kampala", "Singapore"}
+	for name, tc := range map[string]struct {
+		unreliable string
+		replicas   []string
+	}{
+		"no office has a node": {"yes", []string{"Paris"}}, // a demo cluster needs a branch; this one is not in the list
+		"all have replicas":    {"yes", branches},
+		"unmarked":             {"", branches},
+	} {
+		t.Run(name, func(t *testing.T) {
+			list, plan := writeOfficeList(t, "city,people,unreliable\nLondon,70\nLeeds,6\nNairobi,30\nSingapore,22\nKampala,4,"+tc.unreliable)
+			t.Log(mustRun(t, nil, "plan", list, "--save", plan))
+			c := startLondonCluster(t, tc.replicas)
+			hq := nodeOfMember(c.Masters()[0])
+			r := tradepost(t, hq, "", "apply", plan, "--yes", "--bake-time", "0s")
+			if t.Log(r.stderr, r.stdout); r.code != cli.ExitOK {
+				t.Fatalf("apply: exit %d", r.code)
+			}
+			wantContains(t, mustRun(t, hq, "plan", "status"), "The cluster matches the plan")
+			wantContains(t, mustRun(t, hq, "apply", plan, "--dry-run"), "No changes")
+			s, err := c.Rollout(t.Context())
+			must(t, err)
+			masters := slices.DeleteFunc(s.Cluster("", 0).Nodes, func(n planfile.Node) bool { return !n.Master })
+			if len(masters) != 3 || slices.ContainsFunc(masters, func(n planfile.Node) bool { return n.Site != masters[0].Site }) {
+				t.Errorf("got the masters %+v, want three at the head office", masters)
+			}
+			checkKampala(t, c, hq)
+		})
+	}
+}
 
+func nodeOfMember(m *demo.Member) *testNode {
+	return &testNode{url: m.URL(), tokenFile: filepath.Join(m.Dir(), "admin.token")}
+}
+
+// startLondonCluster starts a master in London and the given replicas, and then every node that a plan adds.
+func startLondonCluster(t *testing.T, replicas []string) *demo.Cluster {
 	var places []wan.Place
-	for _, name := range []string{"Madrid", "Paris", "Warsaw", "Dubai", "Abu Dhabi"} {
+	for _, name := range []string{"London", "Leeds", "Paris", "Nairobi", "Kampala", "Singapore"} {
 		places = append(places, wan.Place{Name: name, City: atlas.Named(name)[0]})
 	}
-	c, err := demo.New(t.Context(), demo.Options{Masters: 1, Cities: []string{"Abu Dhabi"}, Accounts: 3, Matrix: wan.FromAtlas(places), Dir: t.TempDir()},
+	c, err := demo.New(t.Context(), demo.Options{Masters: 1, Cities: replicas, Matrix: wan.FromAtlas(places), Dir: t.TempDir()},
 		config.Env{Logger: slog.New(slog.DiscardHandler), Version: "v1-test"})
 	must(t, err)
-	defer func() { must(t, c.Close()) }()
-	ctx, stop := context.WithCancel(t.Context())
 	var provisioning sync.WaitGroup
-	defer provisioning.Wait()
-	defer stop()
-	first := &testNode{url: c.Masters()[0].URL(), tokenFile: filepath.Join(c.Masters()[0].Dir(), "admin.token")}
+	provisioning.Go(func() { c.Provision(t.Context(), t.Output()) })
+	t.Cleanup(func() {
+		provisioning.Wait()
+		must(t, c.Close())
+	})
+	return c
+}
 
-	mustRun(t, first, "apply", plan, "--yes", "--bake-time", "0s", "--detach")
-	provisioning.Go(func() { c.Provision(ctx, t.Output()) })
-	r := tradepost(t, first, "", "apply", plan) // follows the rollout
-	t.Log(r.stderr, r.stdout)
-	if r.code != cli.ExitOK || !strings.Contains(r.stdout, "Rollout 1 is done") {
-		t.Fatalf("exit %d", r.code)
+// checkKampala checks that Kampala has only its own customers, and that an edit made there offline reaches hq.
+func checkKampala(t *testing.T, c *demo.Cluster, hq *testNode) {
+	for _, territory := range []string{"kampala", "nairobi", "singapore", string(crm.HomeHeadOffice)} {
+		mustRun(t, hq, "record", "create", "account", "name=Customer of "+territory, "territory="+territory)
 	}
-	if out := mustRun(t, first, "plan", "verify"); !strings.Contains(out, "The cluster matches the plan") {
-		t.Error(out)
-	}
-	s, err := c.Rollout(t.Context())
+	must(t, c.Converge(t.Context()))
+	member, err := c.Member("kampala")
 	must(t, err)
-	cluster := s.Cluster("", 0)
-	var got []string
-	for _, n := range cluster.Nodes {
-		got = append(got, fmt.Sprint(n.City, " ", n.Voter, " ", cluster.Offices[n.Site].Territories))
+	must(t, c.Cut("kampala"))
+	kampala := nodeOfMember(member)
+	saved := mustRun(t, kampala, "record", "create", "account", "name=Saved offline")
+	held := mustRun(t, kampala, "record", "list", "account")
+	t.Logf("Kampala, with its WAN cut:\n%s%s", saved, held)
+	wantContains(t, saved+held, "saved locally", "Saved offline", "Customer of kampala")
+	if strings.Count(held, "Customer of") != 1 {
+		t.Error("Kampala holds the customers of another office")
 	}
-	slices.Sort(got)
-	if want := []string{"Dubai false [abu-dhabi key-accounts]", "Madrid true []", "Paris true []", "Warsaw true []"}; !slices.Equal(got, want) {
-		t.Errorf("got nodes %q, want %q", got, want)
-	}
-	if out := mustRun(t, first, "apply", plan, "--dry-run"); !strings.Contains(out, "No changes") {
-		t.Errorf("a second apply has steps:\n%s", out)
-	}
+	must(t, c.Heal(""))
+	must(t, c.Converge(t.Context()))
+	wantContains(t, mustRun(t, hq, "record", "list", "account"), "Saved offline")
 }

@@ -35,10 +35,8 @@ func TestPlacement_WarnsOfAnEditedPlan(t *testing.T) {
 	mustRun(t, nil, "plan", "../../docs/operations/fleet.yaml", "--fleet", "file", "--save", name)
 	text, err := os.ReadFile(name)
 	must(t, err)
-	for _, args := range [][]string{{"plan", "show", "-", "-o", "json"}, {"plan", "diff", name, "-"}} {
-		r := tradepost(t, nil, strings.Replace(string(text), "EUR", "USD", 1), args...)
-		if r.code != cli.ExitOK || strings.Count(r.stderr, "was changed") != 1 || !strings.Contains(r.stderr, "in: currency") {
-			t.Errorf("%v: exit %d\n%s", args, r.code, r.stderr)
-		}
+	must(t, os.WriteFile(name, []byte(strings.Replace(string(text), "EUR", "USD", 1)), 0o600))
+	if r := tradepost(t, nil, "", "plan", name); r.code != cli.ExitOK || !strings.Contains(r.stderr, "in: currency") {
+		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 }

@@ -45,7 +45,7 @@ func TestPlanRollback_OnlyThePreviewedRollout(t *testing.T) {
 	mustRun(t, d, "site", "add", "hong-kong", "--territories", "south-china", "--wait", "committed")
 	startRollout := func(plan string) {
 		plan = filepath.Join(dir, plan)
-		for _, args := range [][]string{{"plan", spec, "--save", plan}, {"apply", plan, "--yes", "--detach", "--bundles", dir}} {
+		for _, args := range [][]string{{"plan", spec, "--save", plan}, {"apply", plan, "--yes", "--detach"}} {
 			if r := runWithProcess(t, d, func(p *cli.Process) { p.Now = time.Now }, "", args...); r.code != cli.ExitOK {
 				t.Fatalf("%s: exit %d\n%s", args[0], r.code, r.stderr)
 			}
@@ -62,6 +62,6 @@ func TestPlanRollback_OnlyThePreviewedRollout(t *testing.T) {
 		t.Fatalf("rollback after another rollout started: exit %d, want a failure\n%s", r.code, r.stdout)
 	}
 	wantContains(t, stderr.written.String(), "rollout 1 was not rolled back, because the latest is rollout 2", "[plan_stale]")
-	wantContains(t, mustRun(t, d, "apply", "--detach", "--bundles", dir), "Rollout 2 is")
+	wantContains(t, mustRun(t, d, "apply", "--detach"), "Rollout 2 is")
 	wantContains(t, mustRun(t, d, "plan", "rollback", "--yes", "--detach"), "Rollout 3 is")
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"flag"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -180,8 +179,6 @@ func readFile(tb testing.TB, name string) []byte {
 func TestEveryListHasJSON(t *testing.T) {
 	t.Parallel()
 	d, account, conflict := newPopulatedNode(t)
-	plan := filepath.Join(t.TempDir(), "plan.json")
-	mustRun(t, d, "plan", "../../fleet/planner/testdata/fleet.yaml", "--save", plan)
 	var email cli.EditOutput
 	emailJSON := mustRun(t, d, "record", "create", "activity",
 		"kind=email", "subject=Hello", "at=2026-01-05T10:00:00Z", "-o", "json")
@@ -198,7 +195,6 @@ func TestEveryListHasJSON(t *testing.T) {
 		"record search":         {"acme"},
 		"role show":             {"interns"},
 		"schema entity show":    {"account"},
-		"plan show":             {plan},
 		"node status":           {"1"},
 		"record file list":      {"account", account},
 		"channel email show":    {email.Record.ID},

@@ -427,7 +427,7 @@ groups:
         annotations:
           summary: "The round-trip time from {{ $labels.instance }} to {{ $labels.peer_site }} is twice its 7-day median"
           impact: "Edits replicate more slowly, and the placement plan is based on outdated latencies."
-          description: "Run `tradepost wan history` to see when it started. The link is saturated or has been rerouted: contact the provider. If the change is permanent, make a new placement plan."
+          description: "Run `tradepost wan links SITE` to see when it started. The link is saturated or has been rerouted: contact the provider. If the change is permanent, make a new placement plan."
       - alert: WANPacketLoss
         expr: avg by (instance) (tradepost_wan_loss_ratio < 1) > 0.05
         for: 5h
@@ -443,7 +443,7 @@ groups:
         annotations:
           summary: "A placement rollout has been paused for 30 minutes"
           impact: "Clients are still served. The rollout is incomplete, and no other plan can be applied."
-          description: "Run `tradepost plan history` to see what blocks the rollout. It resumes automatically once that is fixed. To revert it, run `tradepost plan rollback`."
+          description: "Run `tradepost plan status` to see what blocks the rollout. It resumes automatically once that is fixed. To revert it, run `tradepost plan rollback`."
       - alert: LayoutDrift
         expr: max(tradepost_placement_layout_drift) > 0
         for: 6h
@@ -451,7 +451,7 @@ groups:
         annotations:
           summary: "The node layout differs from the applied placement plan"
           impact: "The plan's latency and failure tolerance may no longer hold."
-          description: "Run `tradepost plan verify` to see the differences. Revert the change or apply a new plan."
+          description: "Run `tradepost plan status` to see the differences. Revert the change or apply a new plan."
       - alert: PlanMissesLatency
         expr: max by (role) (tradepost_placement_measured_latency_seconds{percentile="95"}) > 0.01 + 1.5 * max by (role) (tradepost_placement_predicted_latency_seconds{percentile="95"})
         for: 1h
@@ -459,7 +459,7 @@ groups:
         annotations:
           summary: "p95 latency for {{ $labels.role }} clients is 50% higher than the plan predicted"
           impact: "Some sites are slower than planned."
-          description: "Run `tradepost plan verify` to list the affected sites. Check whether their nearest node is drained or down. If links or demand have changed, make a new plan."
+          description: "Run `tradepost plan status` to list the affected sites. Check whether their nearest node is drained or down. If links or demand have changed, make a new plan."
   - name: tradepost-user-wait
     rules:
       - record: instance_le:tradepost_user_requests:rate15m

@@ -613,7 +613,7 @@ groups:
         for: 5h
         labels: {severity: ticket}
         annotations:
-          description: 'Run `tradepost wan history` to see when it started. The link is saturated or has been rerouted: contact the provider. If the change is permanent, make a new placement plan.'
+          description: 'Run `tradepost wan links SITE` to see when it started. The link is saturated or has been rerouted: contact the provider. If the change is permanent, make a new placement plan.'
           impact: Edits replicate more slowly, and the placement plan is based on outdated latencies.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#peerrttshift
           summary: The round-trip time from {{ $labels.instance }} to {{ $labels.peer_site }} is twice its 7-day median
@@ -637,7 +637,7 @@ groups:
         for: 30m
         labels: {severity: ticket}
         annotations:
-          description: Run `tradepost plan history` to see what blocks the rollout. It resumes automatically once that is fixed. To revert it, run `tradepost plan rollback`.
+          description: Run `tradepost plan status` to see what blocks the rollout. It resumes automatically once that is fixed. To revert it, run `tradepost plan rollback`.
           impact: Clients are still served. The rollout is incomplete, and no other plan can be applied.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#applypaused
           summary: A placement rollout has been paused for 30 minutes
@@ -649,7 +649,7 @@ groups:
         for: 6h
         labels: {severity: ticket}
         annotations:
-          description: Run `tradepost plan verify` to see the differences. Revert the change or apply a new plan.
+          description: Run `tradepost plan status` to see the differences. Revert the change or apply a new plan.
           impact: The plan's latency and failure tolerance may no longer hold.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#layoutdrift
           summary: The node layout differs from the applied placement plan
@@ -661,7 +661,7 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          description: Run `tradepost plan verify` to list the affected sites. Check whether their nearest node is drained or down. If links or demand have changed, make a new plan.
+          description: Run `tradepost plan status` to list the affected sites. Check whether their nearest node is drained or down. If links or demand have changed, make a new plan.
           impact: Some sites are slower than planned.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#planmisseslatency
           summary: p95 latency for {{ $labels.role }} clients is 50% higher than the plan predicted

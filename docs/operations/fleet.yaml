@@ -11,10 +11,10 @@ sites:
   - {name: London, rent: 160, must: [application, platform]}
   - {name: Paris, rent: 220}
   - {name: Madrid, rent: 220}
-  - {name: NewYork, rent: 220}
-  - {name: SaoPaulo, rent: 240, master: never}
-  - {name: Tokyo, rent: 160, master: never}
-  - {name: HongKong, rent: 200, master: never}
+  - {name: NewYork, rent: 220, master: allowed}
+  - {name: SaoPaulo, rent: 240}
+  - {name: Tokyo, rent: 160}
+  - {name: HongKong, rent: 200}
 clients:
   - {name: Madrid, demand: {application: 3, platform: 1}, edits: 0.3}
   - {name: Tokyo, demand: {application: 9, platform: 2}, edits: 0.9}

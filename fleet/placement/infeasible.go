@@ -91,6 +91,9 @@ func (p *Problem) constraints() []constraint {
 		}
 	}
 	for i, c := range p.Clients {
+		if len(c.Excluded) > 0 {
+			add(func(q *Problem) { q.Clients[i].Excluded = nil }, "%s not served by another office that is unreliable or behind NAT", c.Name)
+		}
 		if c.Zones != nil {
 			add(func(q *Problem) { q.Clients[i].Zones = nil }, "data of %s only in %s", c.Name, strings.Join(c.Zones, ", "))
 		}

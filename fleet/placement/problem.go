@@ -42,6 +42,8 @@ type Client struct {
 	Name   string
 	Zones  []string  // zones where its customer data may be stored; nil means anywhere
 	Demand []float64 // by role: requests per second
+
+	Excluded map[string]bool // by name: sites that the client cannot reach
 }
 
 // An Error reports an invalid or infeasible Problem.
@@ -142,16 +144,16 @@ func (s Site) forbids(role string) bool {
 	return slices.Contains(s.Never, role) || slices.Contains(s.Never, "*")
 }
 
-// mayStore reports whether the site may store the client's customer data.
-func (s Site) mayStore(c Client) bool {
-	return s.Zone == "" || c.Zones == nil || slices.Contains(c.Zones, s.Zone)
+// MayServe reports whether the client can use the site, and the site may store its customer data.
+func (s Site) MayServe(c Client) bool {
+	return !c.Excluded[s.Name] && (s.Zone == "" || c.Zones == nil || slices.Contains(c.Zones, s.Zone))
 }
 
 // latencyCost returns the cost of serving a client's requests for a role at a site, and whether that is
 // allowed.
 func (p *Problem) latencyCost(client, role, site int) (float64, bool) {
 	r, c, ms := p.Roles[role], p.Clients[client], p.RTT[client][site]
-	if math.IsNaN(ms) || r.LimitMillis > 0 && ms > r.LimitMillis || !p.Sites[site].mayStore(c) {
+	if math.IsNaN(ms) || r.LimitMillis > 0 && ms > r.LimitMillis || !p.Sites[site].MayServe(c) {
 		return 0, false
 	}
 	if r.TargetMillis > 0 && ms > r.TargetMillis {
@@ -198,7 +200,7 @@ func (p *Problem) model() (m *model, clients []int) {
 			m.requests = append(m.requests, p.newRequest(i, r))
 			clients = append(clients, i)
 			if limit := p.Roles[r].FailoverMillis; limit > 0 {
-				inFailoverRange := func(j int) bool { return p.RTT[i][j] <= limit && p.Sites[j].mayStore(c) }
+				inFailoverRange := func(j int) bool { return p.RTT[i][j] <= limit && p.Sites[j].MayServe(c) }
 				m.coverages = append(m.coverages, coverage{m.slotsOf(r, inFailoverRange), 2})
 			}
 		}

@@ -47,14 +47,17 @@ type Host struct {
 	Site string     `json:"site"`           // name in the site record
 	City string     `json:"city,omitempty"`
 	URL  string     `json:"url,omitempty"` // the address for clients
+
+	Cloud bool `json:"cloud,omitempty"` // a cloud region or data center, where nobody works
 }
 
 // NodesByHost returns every node, keyed by the name of its host. A host whose node number is not found is
-// matched to a node at the same site, preferably in the same city. Unmatched nodes get names like "node
-// 7".
+// matched to a node at the same site, preferably with the same URL or city. Unmatched nodes get names like
+// "node 7".
 func (c Cluster) NodesByHost(hosts map[string]Host) map[string]Node {
 	return c.Match(hosts,
 		func(h Host, n Node) bool { return h.Node == n.Node },
+		func(h Host, n Node) bool { return h.Site == n.Site && h.URL != "" && h.URL == n.URL },
 		func(h Host, n Node) bool { return h.Site == n.Site && SameCity(h.City, n.City) },
 		func(h Host, n Node) bool { return h.Site == n.Site })
 }
@@ -118,23 +121,33 @@ func UpdateHosts(hosts map[string]Host, matched map[string]Node) map[string]Host
 		out[name] = h
 	}
 	for name, n := range matched {
-		out[name] = Host{n.Node, n.Site, cmp.Or(hosts[name].City, n.City), cmp.Or(n.URL, hosts[name].URL)}
+		out[name] = Host{n.Node, n.Site, cmp.Or(hosts[name].City, n.City), cmp.Or(n.URL, hosts[name].URL), hosts[name].Cloud}
 	}
 	return out
 }
 
-// FindOffice returns the name of the site record that matches name, or else of one with territories in the
-// city, or "" if there is none.
+// FindOffice returns the name of the site record that matches name, or else of one in the city that has territories
+// or no master. It returns "" if there is none.
 func (c Cluster) FindOffice(name, city string) string {
 	siteNames := slices.Sorted(maps.Keys(c.Offices))
-	i := slices.IndexFunc(siteNames, func(site string) bool { return wan.Key(site) == wan.Key(name) })
-	if i < 0 {
-		i = slices.IndexFunc(siteNames, func(site string) bool {
-			return SameCity(c.Offices[site].City, cmp.Or(city, name)) && len(c.Offices[site].Territories) > 0
-		})
+	inCity := func(site string) bool { return SameCity(c.Offices[site].City, cmp.Or(city, name)) }
+	for _, matches := range []func(string) bool{
+		func(site string) bool { return wan.Key(site) == wan.Key(name) },
+		func(site string) bool { return inCity(site) && len(c.Offices[site].Territories) > 0 },
+		func(site string) bool { return inCity(site) && !c.hasNodeAt(site, true) },
+	} {
+		if i := slices.IndexFunc(siteNames, matches); i >= 0 {
+			return siteNames[i]
+		}
 	}
-	if i < 0 {
-		return ""
-	}
-	return siteNames[i]
+	return ""
+}
+
+// IsBranch reports whether the named site has territories or a replica.
+func (c Cluster) IsBranch(site string) bool {
+	return len(c.Offices[site].Territories) > 0 || c.hasNodeAt(site, false)
+}
+
+func (c Cluster) hasNodeAt(site string, master bool) bool {
+	return slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Site == site && n.Master == master })
 }

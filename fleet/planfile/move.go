@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
@@ -17,6 +18,15 @@ type Move struct {
 	Residency topology.Residency `json:"residency"`
 	Routes    []Route            `json:"routes"`
 	Notes     []string           `json:"notes,omitempty"` // notes for the operator who applies the plan
+
+	// NewOffices are the sites, by name, that get a territory of the same name when the rollout starts. Both are
+	// created if they do not exist.
+	NewOffices map[string]Office `json:"new_sites,omitempty"`
+}
+
+// Outcomes returns what the move's target means for each office.
+func (m *Move) Outcomes() []OfficeOutcome {
+	return Outcomes(m.To, m.Hosts, m.Routes, string(discovery.Application))
 }
 
 // A Route says which site serves one client for one role.
@@ -60,6 +70,7 @@ func (p *Plan) Reverse(c Cluster, now time.Time) (*Plan, error) {
 		Masters:          m.To.Masters,
 		Leader:           m.To.Leader,
 		Cost:             p.Cost.reverse(),
+		Offices:          m.Outcomes(),
 		Move:             m,
 		Steps:            topology.Steps(m.From, m.To),
 	}
@@ -85,7 +96,8 @@ func (m *Move) rollbackTarget(current topology.Fleet) topology.Fleet {
 	to.Shifting = nil
 	for site, held := range current.Holds {
 		to.Holds[site] = slices.DeleteFunc(topology.Union(held, m.revoked(site)), func(t string) bool {
-			return slices.Contains(m.To.Holds[site], t) && !slices.Contains(m.From.Holds[site], t)
+			isOwn := m.NewOffices[m.Hosts[site].Site].Home == t // its users may have created records there
+			return slices.Contains(m.To.Holds[site], t) && !slices.Contains(m.From.Holds[site], t) && !isOwn
 		})
 	}
 	unplanned := func(sites []string) []string {

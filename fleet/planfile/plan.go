@@ -23,6 +23,7 @@ type Plan struct {
 	Matrix           wan.Basis       `json:"matrix"`
 	Currency         string          `json:"currency,omitempty"`
 	Sites            []SitePlan      `json:"sites"` // sites that have a node now or in the plan
+	Offices          []OfficeOutcome `json:"offices"`
 	Masters          []string        `json:"masters,omitempty"`
 	Leader           string          `json:"leader,omitempty"`
 	CommitMillis     float64         `json:"commit_ms,omitempty"`

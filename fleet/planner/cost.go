@@ -119,6 +119,10 @@ func withoutServingLimits(p *placement.Problem) *placement.Problem {
 	for j := range q.Sites {
 		q.Sites[j].Never, q.Sites[j].Zone = nil, ""
 	}
+	q.Clients = slices.Clone(p.Clients)
+	for i := range q.Clients {
+		q.Clients[i].Excluded = nil
+	}
 	return &q
 }
 

@@ -43,12 +43,14 @@ func nearest(rtt []float64, eligible func(site int) bool) int {
 
 // addMove adds the Move and the steps to a plan whose sites and masters are already chosen.
 func (spec *Spec) addMove(p *solvedPlan, problem *placement.Problem, before, best *placement.Plan) error {
+	hosts := spec.plannedHosts(p.Masters)
 	m := &planfile.Move{
-		Cluster:   spec.cluster.ID,
-		Serial:    spec.cluster.Serial,
-		Hosts:     maps.Clone(spec.hosts),
-		From:      spec.CurrentFleet(),
-		Residency: spec.residency(),
+		Cluster:    spec.cluster.ID,
+		Serial:     spec.cluster.Serial,
+		Hosts:      hosts,
+		From:       spec.cluster.Fleet(hosts),
+		NewOffices: map[string]planfile.Office{},
+		Residency:  spec.residency(),
 	}
 	p.Move = m
 	m.To = spec.target(p)
@@ -65,7 +67,7 @@ func (spec *Spec) addMove(p *solvedPlan, problem *placement.Problem, before, bes
 	}
 	noteViolations(m)
 	noteAllMastersReplaced(m)
-	p.Steps = topology.Steps(m.From, m.To)
+	p.Steps, p.Offices = topology.Steps(m.From, m.To), m.Outcomes()
 	return nil
 }
 
@@ -153,7 +155,11 @@ func (spec *Spec) addRoutes(m *planfile.Move, problem *placement.Problem, before
 	servedOffices := map[string][]string{}
 	var unknownClients []string
 	for i, c := range spec.Clients {
-		office, rtt := spec.cluster.FindOffice(c.Name, c.City), problem.RTT[i]
+		office, rtt := spec.clientSite(m, c, best.Served[i]), problem.RTT[i]
+		for _, site := range spec.storingSites(problem, best, i) {
+			servedOffices[site] = append(servedOffices[site], office)
+		}
+		hasTerritories := len(spec.cluster.Offices[office].Territories)+len(m.NewOffices[office].Territories) > 0
 		for r, servingSite := range best.Served[i] {
 			if servingSite < 0 {
 				continue
@@ -164,17 +170,18 @@ func (spec *Spec) addRoutes(m *planfile.Move, problem *placement.Problem, before
 			if previous := before.Served[i][r]; previous >= 0 {
 				route.Before, route.Millis.Before = spec.Sites[previous].Name, &rtt[previous]
 			}
-			m.Routes, servedOffices[route.After] = append(m.Routes, route), append(servedOffices[route.After], office)
-			failoverSite := nearest(rtt, func(j int) bool { return j != servingSite && best.Roles[j][r] && !c.excludes(spec.Sites[j]) })
-			if role.Reserve > 0 && failoverSite >= 0 {
-				servedOffices[spec.Sites[failoverSite].Name] = append(servedOffices[spec.Sites[failoverSite].Name], office)
-			}
-			if len(spec.cluster.Offices[office].Territories) == 0 && !m.To.HasMaster(route.After) {
+			m.Routes = append(m.Routes, route)
+			if !hasTerritories && !m.To.HasMaster(route.After) {
 				unknownClients = append(unknownClients, c.Name)
 			}
 		}
 	}
 	grantTerritories(m, spec.cluster.Offices, servedOffices)
+	if len(m.NewOffices) > 0 {
+		m.Notes = append(m.Notes, fmt.Sprintf("These sites get a territory of the same name: %s. Both are created if necessary. "+
+			"Assign each office's users to its site, and its existing customers to its territory.",
+			strings.Join(slices.Sorted(maps.Keys(m.NewOffices)), ", ")))
+	}
 	if len(unknownClients) > 0 {
 		m.Notes = append(m.Notes, fmt.Sprintf("The cluster has no site with territories for %s: "+
 			"these clients stay on the masters, regardless of the prediction. "+
@@ -194,6 +201,14 @@ func grantTerritories(m *planfile.Move, offices map[string]planfile.Office, serv
 	granted := map[string][]string{}
 	for name, o := range offices {
 		granted[name] = o.Territories
+	}
+	for name, o := range m.NewOffices {
+		granted[name] = o.Territories
+	}
+	for site, h := range m.Hosts {
+		if o, isNew := m.NewOffices[h.Site]; isNew && m.To.HasNode(site) {
+			m.To.Holds[site] = o.Territories
+		}
 	}
 	for changed := true; changed; {
 		changed = false

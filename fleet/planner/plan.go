@@ -83,7 +83,7 @@ func (spec *Spec) draftPlan(problem *placement.Problem, best *placement.Plan, m 
 		}
 	}
 	if spec.cluster == nil {
-		p.Steps = topology.Steps(from, to)
+		p.Steps, p.Offices = topology.Steps(from, to), spec.outcomes(to, problem, best)
 	} else if err := spec.addMove(p, problem, before, best); err != nil {
 		return nil, err
 	}
@@ -161,19 +161,19 @@ func (spec *Spec) chooseVoters(m *wan.Matrix, best *placement.Plan) (placement.Q
 		return placement.Quorum{}, err
 	}
 	rtt, edits := make([][]float64, len(siteIndexes)), make([]float64, len(siteIndexes))
-	allowed, eligible := make([]bool, len(siteIndexes)), make([]bool, len(siteIndexes))
+	allowed, eligible := spec.masterSites(), make([]bool, len(siteIndexes))
 	eligibleCount := 0
 	for j, index := range siteIndexes {
 		rtt[j] = rttRow(m, index, siteIndexes)
-		allowed[j] = spec.Sites[j].Master != "never" && !slices.ContainsFunc(spec.Clients, func(c Client) bool { return c.excludes(spec.Sites[j]) })
 		if eligible[j] = allowed[j] && best.HasAnyRole(j); eligible[j] {
 			eligibleCount++
 		}
 	}
 	if eligibleCount < spec.Masters {
 		if n := len(slices.DeleteFunc(slices.Clone(allowed), func(eligible bool) bool { return !eligible })); n < spec.Masters && n < len(allowed) {
-			return placement.Quorum{}, fmt.Errorf("%d masters: no plan can satisfy this constraint together with: "+
-				"the clients' zones (a master stores all data) and the sites with master: never; only %d sites can host one",
+			return placement.Quorum{}, fmt.Errorf("%d masters: only %d sites can host one. A master stores all data, "+
+				"so it goes only to the head office, a cloud region or a site with master: allowed, and only within the clients' zones. "+
+				"Mark more sites, or add sites with the head office's city",
 				spec.Masters, n)
 		}
 		eligible = allowed

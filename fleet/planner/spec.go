@@ -2,7 +2,6 @@ package planner
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -59,9 +58,13 @@ type Site struct {
 	Must   []string           `yaml:"must"`
 	Never  []string           `yaml:"never"`
 	Now    []string           `yaml:"now"`    // its current roles
-	Master string             `yaml:"master"` // "now": is a master; "leads": is the leader; "never": must not become a master
+	Master string             `yaml:"master"` // "now": is a master; "leads": is the leader; "allowed" or "never": may become one, or not
 	Node   crm.NodeID         `yaml:"node"`   // node number in a running cluster, if name and city are ambiguous
 	URL    string             `yaml:"url"`    // the node's address for clients
+
+	Unreliable bool `yaml:"unreliable"` // its WAN link often fails: it gets a replica, which serves only its city
+	NAT        bool `yaml:"nat"`        // other locations cannot connect to it: a node there is a replica and serves only its city
+	Cloud      bool `yaml:"cloud"`      // a cloud region or data center, even if a client is in the same city
 }
 
 // A Client is a location where users work.
@@ -71,6 +74,8 @@ type Client struct {
 	Zones  []string           `yaml:"zones"`
 	Demand map[string]float64 `yaml:"demand"` // by role: requests per second
 	Edits  float64            `yaml:"edits"`  // per second
+
+	ServedBy string `yaml:"-"` // if set, the only site that may serve it
 }
 
 // maxSpecSize limits the size of a spec file, in bytes.
@@ -126,8 +131,8 @@ func (spec *Spec) check() error {
 		if err := checkRoles("site "+s.Name, slices.Concat(namedRoles, s.Now, slices.Sorted(maps.Keys(s.Price)))); err != nil {
 			return err
 		}
-		if !slices.Contains([]string{"", "now", "leads", "never"}, s.Master) {
-			return fmt.Errorf("site %s: master is %q, want now, leads or never", s.Name, s.Master)
+		if !slices.Contains([]string{"", "now", "leads", "allowed", "never"}, s.Master) {
+			return fmt.Errorf("site %s: master is %q, want now, leads, allowed or never", s.Name, s.Master)
 		}
 	}
 	if spec.Masters < 0 {
@@ -163,17 +168,24 @@ func (spec *Spec) Problem(m *wan.Matrix) (*placement.Problem, error) {
 	if err != nil {
 		return nil, err
 	}
-	staying := spec.stayingMasters()
+	staying, current := spec.stayingMasters(), spec.CurrentFleet()
 	for _, s := range spec.Sites {
+		if err := s.checkMarks(current); err != nil {
+			return nil, err
+		}
+		if s.Unreliable {
+			s.Must = names(spec.Roles, func(r Role) string { return r.Name })
+		}
 		p.Sites = append(p.Sites, placement.Site{Name: s.Name, Zone: s.Zone, Rent: s.Rent, Sunk: slices.Contains(staying, s.Name),
 			Price: spec.byRole(s.Price), Must: s.Must, Never: s.Never})
 	}
 	for _, c := range spec.Clients {
-		index, err := m.Index(cmp.Or(c.City, c.Name))
+		index, err := m.Index(c.city())
 		if err != nil {
 			return nil, fmt.Errorf("client %s: %w", c.Name, err)
 		}
-		p.Clients = append(p.Clients, placement.Client{Name: c.Name, Zones: c.Zones, Demand: spec.byRole(c.Demand)})
+		p.Clients = append(p.Clients, placement.Client{Name: c.Name, Zones: c.Zones, Demand: spec.byRole(c.Demand),
+			Excluded: spec.excludedSites(c)})
 		p.RTT = append(p.RTT, rttRow(m, index, siteIndexes))
 	}
 	return p, nil
@@ -181,8 +193,8 @@ func (spec *Spec) Problem(m *wan.Matrix) (*placement.Problem, error) {
 
 // Cities returns the locations of the sites and clients, sorted and without duplicates.
 func (spec *Spec) Cities() []string {
-	siteCities := names(spec.Sites, func(s Site) string { return cmp.Or(s.City, s.Name) })
-	clientCities := names(spec.Clients, func(c Client) string { return cmp.Or(c.City, c.Name) })
+	siteCities := names(spec.Sites, Site.city)
+	clientCities := names(spec.Clients, Client.city)
 	return topology.Union(siteCities, clientCities)
 }
 
@@ -190,7 +202,7 @@ func (spec *Spec) Cities() []string {
 func (spec *Spec) siteIndexes(m *wan.Matrix) ([]int, error) {
 	out := make([]int, 0, len(spec.Sites))
 	for _, s := range spec.Sites {
-		index, err := m.Index(cmp.Or(s.City, s.Name))
+		index, err := m.Index(s.city())
 		if err != nil {
 			return nil, fmt.Errorf("site %s: %w", s.Name, err)
 		}

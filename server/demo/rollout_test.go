@@ -106,7 +106,11 @@ func (fx *rolloutFixture) plan(createdAt time.Time) *planfile.Plan {
 	return p
 }
 
-var shortHold = api.RolloutOptions{Hold: 3 * time.Second}
+var (
+	// The example replaces Madrid's replica and puts a master in New York. Its rollback removes the new replicas.
+	consent   = planfile.Consent{OnlineOnly: []string{"madrid", "tokyo", "hong-kong", "sao-paulo"}, Masters: []string{"new-york"}}
+	shortHold = api.RolloutOptions{Hold: 3 * time.Second, Consent: consent}
+)
 
 func (fx *rolloutFixture) apply(p *planfile.Plan) error {
 	_, err := fx.admin().Placement().Apply(fx.ctx, p, shortHold)
@@ -135,6 +139,13 @@ func (fx *rolloutFixture) wantRejected(p *planfile.Plan, code crm.Code, text str
 	fx.Helper()
 	if err := fx.apply(p); err == nil || crm.CodeOf(err) != code || !strings.Contains(err.Error(), text) {
 		fx.Fatalf("apply: %v, want %s with %q", err, code, text)
+	}
+}
+
+func (fx *rolloutFixture) wantConsentError(err error, text string) {
+	fx.Helper()
+	if err == nil || crm.CodeOf(err) != rollout.CodeNeedsConsent || !strings.Contains(err.Error(), text) {
+		fx.Fatalf("got %v, want a refusal with %q", err, text)
 	}
 }
 
@@ -211,6 +222,8 @@ func TestApply_UnderLoad(t *testing.T) {
 		plan, competing := fx.plan(time.Now()), fx.plan(time.Unix(0, 0))
 		fx.Logf("plan: %s", strings.Trim(fmt.Sprintf("%q", plan.Steps), "[]"))
 		fx.awaitReads()
+		_, err = fx.admin().Placement().Apply(fx.ctx, plan, api.RolloutOptions{Consent: planfile.Consent{OnlineOnly: []string{"tokyo"}}})
+		fx.wantConsentError(err, "--allow-online-only madrid --allow-master new-york")
 		plan, competing = fx.applyConcurrently(plan, competing)
 		fx.wantRejected(competing, rollout.CodeBusy, "rollout 1")
 		fx.must(fx.apply(plan)) // applying the same plan again resumes it, as after a CLI crash
@@ -249,6 +262,8 @@ func TestApply_LeaderKilled(t *testing.T) {
 		fx.must(killed.Start())
 		done := fx.awaitState("leader "+killed.Name+" killed and restarted", isDone)
 		_, err = fx.admin().Placement().RollBack(fx.ctx, done.Serial, api.RolloutOptions{})
+		fx.wantConsentError(err, "tokyo could no longer save edits offline")
+		_, err = fx.admin().Placement().RollBack(fx.ctx, done.Serial, api.RolloutOptions{Consent: consent})
 		fx.must(err)
 		fx.awaitState("rolled back", isDone)
 		fx.finish()
@@ -263,12 +278,12 @@ func TestApply_CutSiteIsRolledBack(t *testing.T) {
 	}
 	withRolloutFixture(t, 5*time.Second, func(fx *rolloutFixture) {
 		plan := fx.plan(time.Now())
-		_, err := fx.admin().Placement().Apply(fx.ctx, plan, api.RolloutOptions{Hold: 10 * time.Second})
+		_, err := fx.admin().Placement().Apply(fx.ctx, plan, api.RolloutOptions{Hold: 10 * time.Second, Consent: consent})
 		fx.must(err)
 		fx.awaitState("shifting", isShifting)
 		fx.must(fx.c.Cut("tokyo"))
 		paused := fx.awaitState("cut", isPaused("Tokyo is unreachable"))
-		_, err = fx.admin().Placement().RollBack(fx.ctx, paused.Serial, api.RolloutOptions{})
+		_, err = fx.admin().Placement().RollBack(fx.ctx, paused.Serial, api.RolloutOptions{Consent: consent})
 		fx.must(err)
 		fx.awaitState("rolling back", isPaused("may have unsent edits"))
 		fx.must(fx.c.Heal(""))

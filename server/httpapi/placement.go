@@ -46,7 +46,8 @@ func (s *Server) placement(rd *app.Reader, in app.None) (api.Placement, error) {
 }
 
 func rolloutOptions(in api.RolloutSettings) (api.RolloutOptions, error) {
-	o := api.RolloutOptions{Hold: time.Duration(*cmp.Or(in.Hold, new(api.Duration(api.DefaultShiftHold)))), DryRun: in.DryRun}
+	hold := *cmp.Or(in.Hold, new(api.Duration(api.DefaultShiftHold)))
+	o := api.RolloutOptions{Hold: time.Duration(hold), DryRun: in.DryRun, Consent: in.Consent}
 	if o.Hold < 0 || o.Hold > maxHold {
 		return o, app.Invalid("hold", "%q is not valid; use a duration such as 30s, from 0s to %s", o.Hold, maxHold)
 	}

@@ -40,7 +40,7 @@ test("a demo link opens the home page, and an edit made with the WAN off syncs l
   await pending.waitFor({ state: "detached" });
 
   await page.getByRole("switch", { name: "Satellite" }).press("Space");
-  await expect.poll(() => cluster.run("m1", "wan", "show")).toContain("satellite");
+  await expect.poll(() => cluster.run("m1", "wan", "links")).toContain("satellite");
 });
 
 test("a reply written in the mail catcher appears on the sample opportunity", async ({ browser }) => {

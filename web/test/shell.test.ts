@@ -113,6 +113,7 @@ test("the sync status page previews a placement plan", async ({ cluster, open })
   await page.getByText("other.json is not a valid placement plan.").waitFor();
   await upload("plan.json", await readFile(planPath, "utf8"));
   await page.getByRole("row", { name: /^Amsterdam master, application, platform/ }).waitFor();
+  await page.getByRole("row", { name: "Amsterdam No All data and the CA key" }).waitFor();
   const markerCount = (name: string) => page.getByRole("img", { name }).locator("rect").count();
   expect(await markerCount("Before the plan")).toBe(3);
   expect(await markerCount("After the plan")).toBeGreaterThan(3);

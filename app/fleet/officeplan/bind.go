@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/fleet/atlas"
@@ -19,12 +21,16 @@ import (
 
 // Digest identifies the placement. It is the SpecDigest of the plans that [Plan.Bind] returns.
 func (p *Plan) Digest() string {
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, p.Offices, p.Nodes)))
+	text, _ := json.Marshal([]any{p.Offices, p.Nodes}) // their numbers are finite
+	return fmt.Sprintf("%x", sha256.Sum256(text))
 }
 
-// Fleet returns the planned nodes. Each serves all roles.
-func (p *Plan) Fleet() topology.Fleet {
-	f := topology.Fleet{Sites: map[string][]string{}}
+// fleet returns the planned nodes. Each serves all roles, and holds the offices that it serves.
+func (p *Plan) fleet() topology.Fleet {
+	f := topology.Fleet{}.Clone()
+	for _, o := range p.Offices {
+		f.Holds[o.ServedBy] = append(f.Holds[o.ServedBy], o.Name)
+	}
 	for _, n := range p.Nodes {
 		for _, role := range discovery.Roles {
 			f.Sites[n.Name] = append(f.Sites[n.Name], string(role))
@@ -39,16 +45,16 @@ func (p *Plan) Fleet() topology.Fleet {
 	return f
 }
 
-// Bind returns the rollout plan that gives a running cluster exactly the nodes and masters of p. Existing
-// nodes and sites are matched by city. Voters that p does not need are removed, as are other nodes in its
-// offices; nodes in other cities are unchanged. It refuses to reduce the number of voters, or to replace one
-// whose city is unknown.
-func (p *Plan) Bind(ctx context.Context, c planfile.Cluster, now time.Time) (*planfile.Plan, error) {
+// Bind returns the rollout plan that gives a running cluster the nodes and masters of p. Existing nodes and sites are
+// matched by city. Voters that p does not need are removed, as are other masters in its offices. A replica that p does
+// not need is removed only if onlineOnly names its site and it is in a city of p. Bind refuses to reduce the number of
+// voters, or to replace one whose city is unknown.
+func (p *Plan) Bind(ctx context.Context, c planfile.Cluster, onlineOnly []string, now time.Time) (*planfile.Plan, error) {
 	c = p.withOfficeNames(c)
 	if voters := len(c.Fleet(nil).Masters); voters > p.Options.Masters {
 		return nil, fmt.Errorf("the cluster has %d masters, but the plan has only %d: plan again with --masters %d", voters, p.Options.Masters, voters|1)
 	}
-	sites, err := p.sites(c)
+	sites, notes, err := p.sites(c, onlineOnly)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +64,7 @@ func (p *Plan) Bind(ctx context.Context, c planfile.Cluster, now time.Time) (*pl
 		Worth:    p.Options.worth(),
 		Masters:  p.Options.Masters,
 		Sites:    sites,
-		Clients:  p.clients(c),
+		Clients:  p.clients(c, sites),
 	}
 	for _, role := range discovery.Roles {
 		spec.Roles = append(spec.Roles, planner.Role{Name: string(role)})
@@ -74,7 +80,12 @@ func (p *Plan) Bind(ctx context.Context, c planfile.Cluster, now time.Time) (*pl
 	if err := spec.Adopt(c); err != nil {
 		return nil, err
 	}
-	return planner.Make(ctx, spec, wan.FromAtlas(places), now)
+	bound, err := planner.Make(ctx, spec, wan.FromAtlas(places), now)
+	if err != nil {
+		return nil, err
+	}
+	bound.Move.Notes = append(notes, bound.Move.Notes...)
+	return bound, bound.SetDigests()
 }
 
 func (p *Plan) hasOffice(city string) bool {
@@ -103,48 +114,83 @@ func (p *Plan) withOfficeNames(c planfile.Cluster) planfile.Cluster {
 	return c
 }
 
-// sites returns a site that must serve for each planned node, and one that must not for each node to remove.
-func (p *Plan) sites(c planfile.Cluster) ([]planner.Site, error) {
-	sites, free := make([]planner.Site, len(p.Nodes)), slices.Clone(c.Nodes)
-	for i, n := range p.Nodes {
-		if sites[i] = (planner.Site{Name: n.Name, City: n.City, Rent: n.Cost, Must: []string{"*"}}); n.Role == Replica {
-			sites[i].Master = "never"
-		}
+// isCloud reports whether a site of the cluster is the cloud region in a city of p, rather than the office there.
+func (p *Plan) isCloud(site, city string) bool {
+	return p.office(city).Name == "" || strings.HasSuffix(site, "-cloud")
+}
+
+// plannedSites returns a site for each planned node, and the nodes of c that match none.
+func (p *Plan) plannedSites(c planfile.Cluster) (sites []planner.Site, free []planfile.Node) {
+	free = slices.Clone(c.Nodes)
+	usedURLs := map[string]bool{}
+	for _, n := range c.Nodes {
+		usedURLs[n.URL] = true
 	}
-	// A replica cannot become a master, but a demoted master can take the place of a replica.
-	for _, fits := range []func(Node, planfile.Node) bool{
-		func(planned Node, n planfile.Node) bool { return planned.Role != Replica && n.Voter },
-		func(planned Node, n planfile.Node) bool { return planned.Role == Replica && !n.Master },
-		func(_ Node, n planfile.Node) bool { return n.Master },
-	} {
-		for i, planned := range p.Nodes {
-			if j := slices.IndexFunc(free, func(n planfile.Node) bool { return n.City == planned.City && fits(planned, n) }); j >= 0 && sites[i].Node == 0 {
-				sites[i].Node = free[j].Node
-				free = slices.Delete(free, j, j+1)
-			}
+	for _, planned := range p.Nodes {
+		o := p.office(planned.Office)
+		s := planner.Site{Name: planned.Name, City: o.City, Cloud: o.Cloud, Rent: planned.Cost, Must: []string{"*"}, Master: "allowed"}
+		if planned.Role == Replica {
+			s.Master = "never"
 		}
+		// A demoted master is no replica: it keeps all data, and cannot save edits offline.
+		fits := func(n planfile.Node) bool {
+			return n.City == o.City && p.isCloud(n.Site, n.City) == o.Cloud && n.Master == (planned.Role != Replica)
+		}
+		j := slices.IndexFunc(free, func(n planfile.Node) bool { return fits(n) && n.Voter })
+		if j < 0 {
+			j = slices.IndexFunc(free, fits)
+		}
+		if j >= 0 {
+			s.Node = free[j].Node
+			free = slices.Delete(free, j, j+1)
+		} else if i := slices.IndexFunc(o.URLs, func(url string) bool { return !usedURLs[url] }); i >= 0 {
+			s.URL, usedURLs[o.URLs[i]] = o.URLs[i], true
+		}
+		sites = append(sites, s)
 	}
+	return sites, free
+}
+
+// sites returns a site that must serve for each node that is planned or stays, and one that must not for each node to
+// remove. The notes name the replicas that stay although p does not need them.
+func (p *Plan) sites(c planfile.Cluster, onlineOnly []string) (sites []planner.Site, notes []string, err error) {
+	sites, free := p.plannedSites(c)
 	for _, n := range free {
 		if !n.Voter && !p.hasOffice(n.City) {
 			continue
 		}
 		if _, _, err := atlas.Find(n.City, ""); err != nil {
-			return nil, fmt.Errorf("cannot tell where master %d is: "+
-				"set `city` in its configuration, or run `tradepost site update %s --city CITY` (%w)",
-				n.Node, n.Site, err)
+			return nil, nil, fmt.Errorf("cannot tell where master %d is: run `tradepost site update %s --city CITY` (%w)", n.Node, n.Site, err)
 		}
-		name := fmt.Sprintf("%s (node %d)", n.City, n.Node)
-		sites = append(sites, planner.Site{Name: name, City: n.City, Node: n.Node, Never: []string{"*"}, Master: "never"})
+		s := planner.Site{Name: fmt.Sprintf("%s (node %d)", n.City, n.Node), City: n.City, Node: n.Node, Master: "never"}
+		if n.Master || slices.Contains(onlineOnly, n.Site) {
+			s.Never = []string{"*"}
+		} else {
+			s.Must, s.Rent = []string{"*"}, p.Options.NodeCost
+			notes = append(notes, fmt.Sprintf("%s is not in the plan, but stays so that its office works offline. "+
+				"To remove it, pass --allow-online-only %s.", s.Name, n.Site))
+		}
+		sites = append(sites, s)
 	}
-	return sites, nil
+	return sites, notes, nil
 }
 
 // clients returns a client for each office. Where the cluster has several sites with territories in the
 // city, each is a client, so that the node that serves the office is granted the territories of all.
-func (p *Plan) clients(c planfile.Cluster) (out []planner.Client) {
+func (p *Plan) clients(c planfile.Cluster, sites []planner.Site) (out []planner.Client) {
+	ownReplica := map[string]string{} // by site of the cluster
+	for _, n := range c.Nodes {
+		stays := func(s planner.Site) bool { return s.Node == n.Node && len(s.Must) > 0 }
+		if i := slices.IndexFunc(sites, stays); i >= 0 && !n.Master {
+			ownReplica[n.Site] = sites[i].Name
+		}
+	}
 	for _, o := range p.Offices {
+		if o.Cloud {
+			continue
+		}
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Offices)), func(name string) bool {
-			return c.Offices[name].City != o.City || len(c.Offices[name].Territories) == 0
+			return c.Offices[name].City != o.City || len(c.Offices[name].Territories) == 0 || p.isCloud(name, o.City)
 		})
 		if len(names) < 2 {
 			names = []string{o.City}
@@ -152,7 +198,9 @@ func (p *Plan) clients(c planfile.Cluster) (out []planner.Client) {
 		rate := p.Options.demand(o.People) / float64(len(names))
 		for _, name := range names {
 			// Only the proportions of the edit rates matter, for the choice of the leader.
-			out = append(out, planner.Client{Name: name, City: o.City, Demand: map[string]float64{string(discovery.Application): rate}, Edits: rate})
+			out = append(out, planner.Client{Name: name, City: o.City, Edits: rate,
+				Demand:   map[string]float64{string(discovery.Application): rate},
+				ServedBy: cmp.Or(ownReplica[c.FindOffice(name, o.City)], o.ServedBy)})
 		}
 	}
 	return out

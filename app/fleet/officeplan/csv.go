@@ -28,6 +28,13 @@ const (
 	peopleColumn  column = "people"
 	countryColumn column = "country"
 	costColumn    column = "monthly cost"
+
+	unreliableColumn column = "unreliable"
+	natColumn        column = "nat"
+	mastersColumn    column = "masters"
+	headOfficeColumn column = "head office"
+	cloudColumn      column = "cloud"
+	urlColumn        column = "url"
 )
 
 // columnsByHeader is keyed by the letters of a folded header.
@@ -36,7 +43,20 @@ var columnsByHeader = map[string]column{
 	"people": peopleColumn, "headcount": peopleColumn, "employees": peopleColumn, "staff": peopleColumn, "users": peopleColumn,
 	"country": countryColumn, "countrycode": countryColumn,
 	"cost": costColumn, "monthlycost": costColumn, "costpermonth": costColumn, "costmonth": costColumn,
+	"unreliable": unreliableColumn, "unreliablelink": unreliableColumn,
+	"nat": natColumn, "behindnat": natColumn,
+	"masters": mastersColumn, "master": mastersColumn, "mastersallowed": mastersColumn, "masterallowed": mastersColumn,
+	"headoffice": headOfficeColumn, "hq": headOfficeColumn,
+	"cloud": cloudColumn, "cloudregion": cloudColumn,
+	"url": urlColumn, "urls": urlColumn,
 }
+
+// These match the header or a value of an unknown column that was probably meant as a mark. Ignoring it would give
+// a plan that the user has tried to rule out.
+var (
+	markLikeHeader = regexp.MustCompile(`(?i)unrel|reliab|offline|\bmasters?\b|\bnat\b`)
+	markLikeValue  = regexp.MustCompile(`(?i)^(unreliable|nat|cloud)$`)
+)
 
 // A row holds the trimmed cells of one line.
 type row struct {
@@ -78,6 +98,10 @@ func readRows(data []byte) (rows []row, ignored []string, problems Problems) {
 			next := row{line, map[column]string{}}
 			for i, cell := range cells {
 				next.cells[columns[i]] = strings.TrimSpace(cell)
+				if value := next.cells[columns[i]]; columns[i] == "" && markLikeValue.MatchString(value) {
+					message := fmt.Sprintf("%q is in an unknown column: add the column %s, and write yes there", value, strings.ToLower(value))
+					problems = append(problems, Problem{line, message})
+				}
 			}
 			rows = append(rows, next)
 		}
@@ -111,6 +135,9 @@ func readHeader(cells []string) (columns []column, ignored []string, err error) 
 	for _, cell := range cells {
 		name, _, _ := strings.Cut(crm.FoldText(cell), "(") // a unit, as in "Monthly cost (EUR)"
 		c := columnsByHeader[strings.Join(strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) }), "")]
+		if c == "" && markLikeHeader.MatchString(cell) {
+			return nil, nil, fmt.Errorf(`unknown column %q: name it "unreliable", "nat" or "masters", with yes or no in each line`, cell)
+		}
 		if c == "" {
 			ignored = append(ignored, strconv.Quote(cell))
 		} else if slices.Contains(columns, c) {

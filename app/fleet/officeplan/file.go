@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // kind is the value of Plan.Kind.
@@ -36,11 +37,16 @@ func (p *Plan) validate() error {
 	roles := map[Role]int{}
 	var names []string
 	for _, n := range p.Nodes {
-		if !slices.ContainsFunc(p.Offices, func(o Office) bool { return o.City == n.City }) {
+		if o := p.office(n.Office); o.City == "" || !strings.HasPrefix(n.Name, o.City) {
 			return fmt.Errorf("node %s is in no office", n.Name)
 		}
 		names = append(names, n.Name)
 		roles[n.Role]++
+	}
+	for _, o := range p.Offices {
+		if !o.Cloud && !slices.Contains(names, o.ServedBy) {
+			return fmt.Errorf("no node serves %s", o.Name)
+		}
 	}
 	switch {
 	case roles[Leader] != 1 || roles[Master] != p.Options.Masters-1 || roles[Replica] != len(p.Nodes)-p.Options.Masters:

@@ -20,12 +20,20 @@ type List struct {
 	notes   []string       // how the file was interpreted
 }
 
-// A listedOffice stands for all offices in one city.
+// A listedOffice stands for all offices in one city, or for a cloud region.
 type listedOffice struct {
 	city   atlas.City
 	line   int // the first that names the city
 	people int
 	cost   *float64 // of a node per month; nil if not given
+	Marks
+}
+
+func (o listedOffice) name() string {
+	if o.Cloud {
+		return o.city.Label() + " (cloud)"
+	}
+	return o.city.Label()
 }
 
 // A Problem is a mistake in one line of a list.
@@ -45,8 +53,8 @@ func (p Problems) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// Read parses a CSV file with the columns city and people, and optionally country and monthly cost, which
-// is that of a node in the given currency. Offices in the same city are combined. The error is of type
+// Read parses a CSV file with the columns city and people, and optionally country, the [Marks] and monthly cost,
+// which is that of a node in the given currency. Offices in the same city are combined. The error is of type
 // [Problems], and lists every mistake.
 func Read(data []byte, currency string) (*List, error) {
 	rows, ignored, problems := readRows(data)
@@ -56,9 +64,11 @@ func Read(data []byte, currency string) (*List, error) {
 	}
 	for _, r := range rows {
 		city, note, cityErr := findCity(r.cells[cityColumn], r.cells[countryColumn])
-		people, peopleErr := parsePeople(r.cells[peopleColumn])
+		marks, errs := parseMarks(r)
+		people, peopleErr := parsePeople(r.cells[peopleColumn], marks.Cloud)
 		cost, costErr := parseCost(r.cells[costColumn], currency)
-		for _, err := range []error{cityErr, peopleErr, costErr} {
+		office := listedOffice{city, r.line, people, cost, marks}
+		for _, err := range append(errs, cityErr, peopleErr, costErr, office.checkAgainst(list.offices)) {
 			if err != nil {
 				problems = append(problems, Problem{r.line, err.Error()})
 			}
@@ -67,14 +77,14 @@ func Read(data []byte, currency string) (*List, error) {
 			list.notes = append(list.notes, fmt.Sprintf("Line %d: %s", r.line, note))
 		}
 		if cityErr == nil {
-			list.add(listedOffice{city, r.line, people, cost})
+			list.add(office)
 		}
 		if len(list.offices) > MaxCities {
 			problems = append(problems, Problem{r.line, fmt.Sprintf("more than %d cities: combine offices that are close to each other", MaxCities)})
 			break
 		}
 	}
-	if len(rows) == 0 && len(problems) == 0 {
+	if len(problems) == 0 && !slices.ContainsFunc(list.offices, func(o listedOffice) bool { return !o.Cloud }) {
 		problems = Problems{{1, `no offices: write the header "city,people", then one line for each office`}}
 	}
 	if len(problems) > 0 {
@@ -85,13 +95,14 @@ func Read(data []byte, currency string) (*List, error) {
 }
 
 func (l *List) add(o listedOffice) {
-	i := slices.IndexFunc(l.offices, func(other listedOffice) bool { return other.city == o.city })
+	i := slices.IndexFunc(l.offices, func(other listedOffice) bool { return other.city == o.city && other.Cloud == o.Cloud })
 	if i < 0 {
 		l.offices = append(l.offices, o)
 		return
 	}
 	first, detail := &l.offices[i], ""
 	first.people += o.people
+	first.HeadOffice, first.URLs = first.HeadOffice || o.HeadOffice, append(first.URLs, o.URLs...)
 	if first.cost != nil && o.cost != nil {
 		detail = ", with the lower cost"
 	}
@@ -119,15 +130,18 @@ func findCity(name, country string) (city atlas.City, note string, err error) {
 	return city, atlas.Explain(name, city, namesakes), err
 }
 
-func parsePeople(s string) (int, error) {
+func parsePeople(s string, cloud bool) (int, error) {
 	n, ok := parseNumber(s)
 	switch {
+	case cloud && (s == "" || s == "0"):
+	case cloud:
+		return 0, fmt.Errorf("people is %q in a cloud region: write 0, and list an office in that city on its own line", s)
 	case s == "":
 		return 0, errors.New("the number of people is missing")
 	case !ok || n != math.Trunc(n):
 		return 0, fmt.Errorf("people is %q: write a whole number", s)
 	case n < 1:
-		return 0, fmt.Errorf("people is %s: write 1 or more, or remove the line", s)
+		return 0, fmt.Errorf("people is %s: write 1 or more, or write yes in the column cloud", s)
 	}
 	return int(n), nil
 }

@@ -93,9 +93,11 @@ func TestMake_SaysWhichCityItTook(t *testing.T) {
 }
 
 func TestMake_MatchesExhaustiveSearch(t *testing.T) {
-	p, costs := mustPlan(t, eightOffices, Defaults()), []float64{100, 20, 300, 100, 100, 100, 100, 100}
+	o := Defaults()
+	o.Masters = 1
+	p, costs := mustPlan(t, eightOffices, o), []float64{100, 20, 300, 100, 100, 100, 100, 100}
 	best := slices.Repeat([]float64{math.Inf(1)}, len(costs)+1)
-	for set := uint(1); set < 1<<len(costs); set++ {
+	for set := uint(1); set < 1<<len(costs); set += 2 { // every set has Lisbon, the head office
 		total := 0.0
 		for i, o := range p.Offices {
 			ms := math.Inf(1)
@@ -111,8 +113,8 @@ func TestMake_MatchesExhaustiveSearch(t *testing.T) {
 		}
 		best[bits.OnesCount(set)] = min(best[bits.OnesCount(set)], total)
 	}
-	if want := slices.Index(best, slices.Min(best[3:])); len(p.Frontier) != 6 || p.Recommended != want || len(p.Nodes) != want {
-		t.Errorf("got %d points and %d recommended nodes, want 6 and %d", len(p.Frontier), p.Recommended, want)
+	if want := slices.Index(best, slices.Min(best)); len(p.Frontier) != 8 || p.Recommended != want || len(p.Nodes) != want {
+		t.Errorf("got %d points and %d recommended nodes, want 8 and %d", len(p.Frontier), p.Recommended, want)
 	}
 	for _, point := range p.Frontier {
 		if want := best[len(point.Nodes)]; math.Abs(point.Total()-want) > 0.01 {
@@ -130,7 +132,7 @@ func TestMake_FewOffices(t *testing.T) {
 		{"Porto,5", 0, "[{Porto Porto leader 100}]"},
 		{"Porto,5\nLisbon,9", 0, "[{Lisbon Lisbon leader 100}]"},
 		{"Porto,50\nTokyo,90", 0, "[{Porto Porto replica 100} {Tokyo Tokyo leader 100}]"},
-		{"Porto,5\nTokyo,9", 3, "[{Porto Porto master 100} {Tokyo Tokyo leader 100} {Tokyo 2 Tokyo master 100}]"},
+		{"Porto,5\nTokyo,9", 3, "[{Porto Porto replica 100} {Tokyo Tokyo leader 100} {Tokyo 2 Tokyo master 100} {Tokyo 3 Tokyo master 100}]"},
 	} {
 		o := Defaults()
 		o.Masters = tc.masters
@@ -151,7 +153,7 @@ func TestMake_HundredOffices(t *testing.T) {
 	o := Defaults()
 	o.Nodes = 41
 	p := mustPlan(t, text, o)
-	if len(p.Nodes) != 41 || len(p.Frontier) > maxPoints+2 || len(p.Frontier[0].Nodes) != 3 || len(p.Frontier[len(p.Frontier)-1].Nodes) != 100 {
+	if len(p.Nodes) != 41 || len(p.Frontier) > maxPoints+2 || len(p.Frontier[0].Nodes) != 3 || len(p.Frontier[len(p.Frontier)-1].Nodes) != 102 {
 		t.Errorf("got %d nodes and the frontier %v", len(p.Nodes), p.Frontier)
 	}
 }
@@ -173,7 +175,7 @@ func TestLoad_RejectsEditedNodes(t *testing.T) {
 }
 
 func TestBind(t *testing.T) {
-	p := mustPlan(t, "city,people\nLisbon,120\nMadrid,90\nMunich,80\nTokyo,50\nOsaka,1\n", Defaults())
+	p := mustPlan(t, "city,people,masters\nLisbon,120,yes\nMadrid,90,yes\nMunich,80,yes\nTokyo,50\nOsaka,1\n", Defaults())
 	roles := []string{"application", "platform"}
 	cluster := planfile.Cluster{ID: "c", Leader: 1,
 		Nodes: []planfile.Node{
@@ -185,11 +187,11 @@ func TestBind(t *testing.T) {
 		Offices: map[string]planfile.Office{"hq": {}, "ship": {}, "madrid": {Territories: []string{"es"}},
 			"kansai": {City: "大阪", Territories: []string{"west"}}, "umeda": {City: "Osaka", Territories: []string{"retail"}}},
 	}
-	bound, err := p.Bind(t.Context(), cluster, time.Time{})
+	bound, err := p.Bind(t.Context(), cluster, []string{"madrid"}, time.Time{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	to, want := bound.Move.To, p.Fleet()
+	to, want := bound.Move.To, p.fleet()
 	want.Sites["node 4"] = roles
 	diff := cmp.Diff(want.Sites, to.Sites)
 	sameMasters := slices.Equal(to.Masters, want.Masters) && to.Leader == want.Leader
@@ -203,11 +205,12 @@ func TestBind(t *testing.T) {
 		t.Errorf("the master in Oslo is not removed: %v", bound.Steps)
 	}
 
-	if _, err := mustPlan(t, "city,people\nLisbon,1", Defaults()).Bind(t.Context(), cluster, time.Time{}); !strings.Contains(fmt.Sprint(err), "--masters 3") {
+	small := mustPlan(t, "city,people\nLisbon,1", Defaults())
+	if _, err := small.Bind(t.Context(), cluster, nil, time.Time{}); !strings.Contains(fmt.Sprint(err), "--masters 3") {
 		t.Errorf("fewer masters: got %v", err)
 	}
 	cluster.Nodes[1].City = ""
-	if _, err := p.Bind(t.Context(), cluster, time.Time{}); !strings.Contains(fmt.Sprint(err), "cannot tell where master 2 is") {
+	if _, err := p.Bind(t.Context(), cluster, nil, time.Time{}); !strings.Contains(fmt.Sprint(err), "cannot tell where master 2 is") {
 		t.Errorf("a master without a city: got %v", err)
 	}
 }

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -60,24 +62,27 @@ type Plan struct {
 	Notes          []string       `json:"notes,omitempty"` // how the list was interpreted
 }
 
-// An Office is the people in one city, and the node that serves them.
+// An Office is the people in one city, and the node that serves them, or else a cloud region.
 type Office struct {
+	Name      string  `json:"name"` // the city, followed by " (cloud)" for a cloud region
 	City      string  `json:"city"` // see [atlas.City.Label]
 	Country   string  `json:"country"`
 	Lat       float64 `json:"lat"`
 	Lon       float64 `json:"lon"`
 	People    int     `json:"people"`
-	ServedBy  string  `json:"served_by"` // the city of the node
+	ServedBy  string  `json:"served_by"` // the name of the office with the node; "" for a cloud region
 	Millis    float64 `json:"rtt_ms"`
 	Estimated bool    `json:"estimated"` // Millis was not measured
+	Marks
+	planfile.Outcome
 }
 
 // A Node is a planned node.
 type Node struct {
-	Name string  `json:"name"` // its city, with a number if the city has several nodes
-	City string  `json:"city"`
-	Role Role    `json:"role"`
-	Cost float64 `json:"cost"` // per month
+	Name   string  `json:"name"` // that of its office, with a number if the office has several nodes
+	Office string  `json:"office"`
+	Role   Role    `json:"role"`
+	Cost   float64 `json:"cost"` // per month
 }
 
 // A Role is the part that a node has in replication.
@@ -106,8 +111,9 @@ type Point struct {
 // Total returns the cost that the planner minimizes.
 func (p Point) Total() float64 { return p.Hosting + p.Waiting }
 
-// Make plans nodes for the offices. Every office is a candidate, every node serves clients, and some of the
-// nodes are the masters. If ctx ends, it returns the best placements found so far, or
+// Make plans nodes for the offices. It places the masters and the replicas of unreliable offices first, and
+// then the replicas that are worth their cost.
+// If ctx ends, it returns the best placements found so far, or
 // [placement.ErrUndecided].
 func Make(ctx context.Context, list *List, o Options) (*Plan, error) {
 	if o.Masters == 0 {
@@ -115,9 +121,14 @@ func Make(ctx context.Context, list *List, o Options) (*Plan, error) {
 			o.Masters = 1
 		}
 	}
-	m := newModel(list, o)
-	if o.Nodes != 0 && (o.Nodes < o.Masters || o.Nodes > len(m.candidates)) {
-		return nil, fmt.Errorf("cannot place %d nodes: the number must be from %d (the masters) to %d (all offices)", o.Nodes, o.Masters, len(m.candidates))
+	masters, err := list.masterLocations(o.Masters)
+	if err != nil {
+		return nil, err
+	}
+	m := newModel(list, masters, o)
+	if o.Nodes != 0 && (o.Nodes < m.required || o.Nodes > len(m.candidates)) {
+		return nil, fmt.Errorf("cannot place %d nodes: the number must be from %d (the masters, and a replica in each unreliable office) "+
+			"to %d (all offices)", o.Nodes, m.required, len(m.candidates))
 	}
 	solutions, recommended, err := m.frontier(ctx, o)
 	if err != nil {
@@ -137,6 +148,7 @@ func Make(ctx context.Context, list *List, o Options) (*Plan, error) {
 	if err := m.addNodes(p, chosen); err != nil {
 		return nil, err
 	}
+	p.addOutcomes()
 	for i := range list.offices {
 		for j := range i {
 			if p.Pairs++; m.estimated(i, j) {
@@ -155,29 +167,45 @@ type model struct {
 	candidates []Node
 	matrix     *wan.Matrix // between candidates
 	problem    placement.Problem
+	required   int // number of nodes that every plan has
 }
 
-func newModel(list *List, o Options) *model {
-	m := &model{list: list, problem: placement.Problem{Worth: o.worth(), Roles: []placement.Role{{Name: "node", MinSites: o.Masters}}}}
+// newModel returns the model with a master at each of the given offices, which may repeat.
+func newModel(list *List, masters []int, o Options) *model {
+	m := &model{list: list, problem: placement.Problem{Worth: o.worth(), Roles: []placement.Role{{Name: "node"}}}}
 	var places []wan.Place
-	add := func(office listedOffice, suffix string) {
-		label := office.city.Label()
-		n := Node{Name: label + suffix, City: label, Role: Replica, Cost: *cmp.Or(office.cost, &o.NodeCost)}
+	localOnly := map[string]bool{}
+	add := func(i int, suffix string) {
+		office := list.offices[i]
+		n := Node{Name: office.name() + suffix, Office: office.name(), Role: Replica, Cost: *cmp.Or(office.cost, &o.NodeCost)}
+		site := placement.Site{Name: n.Name, Rent: n.Cost}
+		if slices.Contains(masters, i) {
+			n.Role = Master
+		}
+		if n.Role == Master || office.Unreliable {
+			site.Must = []string{"*"}
+			m.required++
+		}
+		if office.isLocalOnly() {
+			localOnly[n.Name] = true
+		}
 		m.candidates, places = append(m.candidates, n), append(places, wan.Place{Name: n.Name, City: office.city})
-		m.problem.Sites = append(m.problem.Sites, placement.Site{Name: n.Name, Rent: n.Cost})
+		m.problem.Sites = append(m.problem.Sites, site)
 	}
-	for _, office := range list.offices {
-		add(office, "")
+	for i := range list.offices {
+		add(i, "")
 	}
-	// Masters for which there is no city left share the largest office.
-	largest := slices.MaxFunc(list.offices, func(a, b listedOffice) int { return a.people - b.people })
-	for n := 2; len(m.candidates) < o.Masters; n++ {
-		add(largest, fmt.Sprintf(" %d", n))
+	count := map[int]int{}
+	for _, i := range masters {
+		if count[i]++; count[i] > 1 {
+			add(i, fmt.Sprintf(" %d", count[i]))
+		}
 	}
 	m.matrix = wan.FromAtlas(places)
 	for i, office := range list.offices {
-		m.problem.Clients = append(m.problem.Clients, placement.Client{Name: m.candidates[i].Name, Demand: []float64{o.demand(office.people)}})
-		m.problem.RTT = append(m.problem.RTT, m.millisFrom(i))
+		client := placement.Client{Name: office.name(), Demand: []float64{o.demand(office.people)}, Excluded: maps.Clone(localOnly)}
+		delete(client.Excluded, client.Name)
+		m.problem.Clients, m.problem.RTT = append(m.problem.Clients, client), append(m.problem.RTT, m.millisFrom(i))
 	}
 	return m
 }
@@ -210,7 +238,7 @@ func (m *model) frontier(ctx context.Context, o Options) (solutions []*placement
 	}
 	solutions, best = make([]*placement.Plan, len(m.candidates)+1), len(m.point(optimum).Nodes)
 	solutions[best] = optimum
-	counts := append([]int{o.Nodes}, sample(o.Masters, len(m.candidates))...)
+	counts := append([]int{o.Nodes}, sample(m.required, len(m.candidates))...)
 	for i, n := range counts {
 		if n == 0 || solutions[n] != nil {
 			continue
@@ -253,24 +281,32 @@ func (m *model) point(s *placement.Plan) Point {
 
 func (m *model) offices(s *placement.Plan) (out []Office) {
 	for i, o := range m.list.offices {
-		j := s.Served[i][0]
-		out = append(out, Office{City: m.candidates[i].City, Country: o.city.Country, Lat: o.city.Lat, Lon: o.city.Lon, People: o.people,
-			ServedBy: m.candidates[j].City, Millis: m.problem.RTT[i][j], Estimated: m.estimated(i, j)})
+		office := Office{Name: o.name(), City: o.city.Label(), Country: o.city.Country, Lat: o.city.Lat, Lon: o.city.Lon,
+			People: o.people, Marks: o.Marks}
+		if j := s.Served[i][0]; j >= 0 {
+			if s.HasAnyRole(i) { // a cloud region in the same city is equally near
+				j = i
+			}
+			office.ServedBy, office.Millis, office.Estimated = m.candidates[j].Office, m.problem.RTT[i][j], m.estimated(i, j)
+		}
+		out = append(out, office)
 	}
 	return out
 }
 
-// addNodes gives p the nodes of a solution, with the masters among them.
+// addNodes gives p the nodes of a solution, and chooses the leader.
 func (m *model) addNodes(p *Plan, s *placement.Plan) error {
 	var rtt [][]float64
-	edits, hasNode := make([]float64, len(m.candidates)), make([]bool, len(m.candidates))
-	for j := range m.candidates {
-		rtt, hasNode[j] = append(rtt, m.millisFrom(j)), s.HasAnyRole(j)
+	edits, isMaster := make([]float64, len(m.candidates)), make([]bool, len(m.candidates))
+	for j, n := range m.candidates {
+		rtt, isMaster[j] = append(rtt, m.millisFrom(j)), n.Role == Master
 	}
 	for i, o := range m.list.offices {
-		edits[s.Served[i][0]] += float64(o.people)
+		if !o.Cloud {
+			edits[s.Served[i][0]] += float64(o.people)
+		}
 	}
-	quorum, err := placement.Voters(p.Options.Masters, rtt, edits, hasNode)
+	quorum, err := placement.Voters(p.Options.Masters, rtt, edits, isMaster)
 	if err != nil {
 		return err
 	}
@@ -278,13 +314,31 @@ func (m *model) addNodes(p *Plan, s *placement.Plan) error {
 	for j, n := range m.candidates {
 		if j == quorum.Leader {
 			n.Role = Leader
-		} else if slices.Contains(quorum.Sites, j) {
-			n.Role = Master
+		} else if n.Role == Master {
 			p.CommitEstimated = p.CommitEstimated || rtt[quorum.Leader][j] == p.CommitMillis && m.estimated(quorum.Leader, j)
 		}
-		if hasNode[j] {
+		if s.HasAnyRole(j) {
 			p.Nodes = append(p.Nodes, n)
 		}
 	}
 	return nil
+}
+
+// addOutcomes sets the Outcome of each office.
+func (p *Plan) addOutcomes() {
+	f, local := p.fleet(), map[string][]string{}
+	for _, n := range p.Nodes {
+		local[n.Office] = append(local[n.Office], n.Name)
+	}
+	for i, o := range p.Offices {
+		p.Offices[i].Outcome = planfile.OutcomeOf(f, local[o.Name], "")
+	}
+}
+
+// office returns the named office, or the zero Office.
+func (p *Plan) office(name string) Office {
+	if i := slices.IndexFunc(p.Offices, func(o Office) bool { return o.Name == name }); i >= 0 {
+		return p.Offices[i]
+	}
+	return Office{}
 }

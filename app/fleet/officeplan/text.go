@@ -39,11 +39,13 @@ func (p *Plan) point(nodes int) Point {
 
 // Title says what was planned, such as "Node placement for 12 offices with 400 people".
 func (p *Plan) Title() string {
-	people := 0
+	offices, people := 0, 0
 	for _, o := range p.Offices {
-		people += o.People
+		if people += o.People; !o.Cloud {
+			offices++
+		}
 	}
-	return fmt.Sprintf("Node placement for %s with %s", count(len(p.Offices), "office", "offices"), count(people, "person", "people"))
+	return fmt.Sprintf("Node placement for %s with %s", count(offices, "office", "offices"), count(people, "person", "people"))
 }
 
 // Recommendation states the recommended number of nodes and the reason, and how the plan differs from it.
@@ -78,8 +80,12 @@ func (p *Plan) Masters() string {
 	if len(names) == 1 {
 		return fmt.Sprintf("The only master is in %s. While it is down, no edit is committed; --masters 3 tolerates one failure.", names[0])
 	}
-	return fmt.Sprintf("Masters: %s (leader), %s. The leader commits an edit in %s.",
-		names[0], strings.Join(names[1:], ", "), FormatMillis(p.CommitMillis, p.CommitEstimated))
+	consequence := "No location has a majority, so the cluster survives the loss of any one, but no master saves edits without the WAN."
+	if i := slices.IndexFunc(p.Offices, func(o Office) bool { return o.HoldsAll && o.WorksOffline }); i >= 0 {
+		consequence = fmt.Sprintf("While %s is unreachable, replicas keep saving edits but do not sync.", p.Offices[i].Name)
+	}
+	return fmt.Sprintf("Masters: %s (leader), %s. The leader commits an edit in %s. %s",
+		names[0], strings.Join(names[1:], ", "), FormatMillis(p.CommitMillis, p.CommitEstimated), consequence)
 }
 
 // FrontierLegend explains the columns of the frontier.
@@ -115,15 +121,34 @@ func missingFrom(list, names []string, prefix string) (out []string) {
 	return out
 }
 
-// NodesIn returns the roles of the nodes in a city, such as "replica" or "leader, master", and their cost.
-func (p *Plan) NodesIn(city string) (roles string, cost float64) {
+// NodesIn returns the roles of the nodes in an office, such as "replica" or "3 masters", and their cost.
+func (p *Plan) NodesIn(office string) (roles string, cost float64) {
 	var list []string
 	for _, n := range p.Nodes {
-		if n.City == city {
+		if n.Office == office {
 			list, cost = append(list, string(n.Role)), cost+n.Cost
 		}
 	}
-	return strings.Join(list, ", "), cost
+	if len(list) > 1 {
+		return count(len(list), "master", "masters"), cost
+	}
+	return strings.Join(list, ""), cost
+}
+
+// RoundTrip formats the round-trip time to the office's node. It is empty for a cloud region.
+func (o Office) RoundTrip() string {
+	if o.Cloud {
+		return ""
+	}
+	return FormatMillis(o.Millis, o.Estimated)
+}
+
+// OfflineText returns "yes" or "no", or "" for a cloud region, where nobody works.
+func (o Office) OfflineText() string {
+	if o.Cloud {
+		return ""
+	}
+	return o.Outcome.OfflineText()
 }
 
 // assumptions states every value that the list did not give, with the flag that changes it.
@@ -137,9 +162,13 @@ func (p *Plan) assumptions(list *List) (out []string) {
 	add("Each person waits for %s round trips a day (--requests), on %d days a month. "+
 		"An hour of waiting costs %g %s (--hourly-cost).",
 		FormatAmount(float64(o.Requests)), workingDays, o.HourlyCost, o.Currency)
-	add("The cluster has %s (--masters). Any office can host a node and store any data, and people use the nearest node.",
+	if hq := list.offices[list.headOffice()]; !hq.HeadOffice {
+		add("The head office is %s, the largest office (column head office).", hq.name())
+	}
+	add("The cluster has %s (--masters), only at the head office, in cloud regions or where the list allows it (columns cloud, masters).",
 		count(o.Masters, "master", "masters"))
-	add("Working offline is not priced: an office without a node needs the WAN. --nodes %d puts a node in every office.", max(len(p.Offices), o.Masters))
+	add("Unless marked, an office has a reliable link and other offices can reach it (columns unreliable, nat). " +
+		"Working offline is not priced: mark an office as unreliable to give it a replica.")
 	add("A round trip takes 0.3 ms within a city. Between cities, times were measured between data centers in July 2020; office links are usually slower.")
 	if p.EstimatedPairs > 0 {
 		add("Times marked ~ are estimated from distance (%s of %s of cities). "+

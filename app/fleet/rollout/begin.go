@@ -1,8 +1,10 @@
 package rollout
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,6 +22,8 @@ const (
 	CodeStale  crm.Code = "plan_stale"     // the cluster or its round-trip times changed after planning
 	CodeUnsafe crm.Code = "plan_unsafe"    // a step violates a rule of topology.Check, or a voter is unhealthy
 	CodeBusy   crm.Code = "rollout_active" // another rollout is in progress
+
+	CodeNeedsConsent crm.Code = "plan_needs_consent" // see [planfile.Consent]
 )
 
 // maxHistory is the number of past rollouts kept in addition to the latest.
@@ -46,6 +50,12 @@ func ValidatePlan(p *planfile.Plan) error {
 	}
 	if !slices.EqualFunc(p.Steps, topology.Steps(m.From, m.To), func(a, b topology.Step) bool { return a.String() == b.String() }) {
 		return planError(CodeEdited, "the steps do not match the plan's source and target fleets: plan again")
+	}
+	for name := range m.NewOffices {
+		reserved := strings.EqualFold(name, string(crm.HomeShared)) || strings.EqualFold(name, string(crm.HomeHeadOffice))
+		if reserved || auth.ValidateSite(name) != nil {
+			return planError(crm.CodeInvalid, "%q cannot name a site and its territory: rename the client and plan again", name)
+		}
 	}
 	for _, s := range p.Steps {
 		if err := auth.ValidateSite(m.Hosts[s.Site].Site); s.Action == topology.Add && err != nil {
@@ -79,6 +89,26 @@ func (s *State) checkApplicable(p *planfile.Plan, cluster string, h Health, link
 		return planError(CodeUnsafe, "%s. Fix the node, or replace it by planning with `masters:` in the spec and `master: never` for its site", problem)
 	}
 	return nil
+}
+
+// CheckConsent returns an error with code plan_needs_consent that names the sites for which consent is missing.
+func CheckConsent(m *planfile.Move, c planfile.Cluster, given planfile.Consent) error {
+	missing := m.MissingConsent(c, given)
+	var effects, flags []string
+	if sites := missing.OnlineOnly; len(sites) > 0 {
+		effects = append(effects, strings.Join(sites, ", ")+
+			" could no longer save edits offline, which takes a replica or a majority of the masters")
+		flags = append(flags, "--allow-online-only "+strings.Join(sites, ","))
+	}
+	if sites := missing.Masters; len(sites) > 0 {
+		effects = append(effects, strings.Join(sites, ", ")+" would get a master, whose disk holds all data and the CA key")
+		flags = append(flags, "--allow-master "+strings.Join(sites, ","))
+	}
+	if len(effects) == 0 {
+		return nil
+	}
+	return planError(CodeNeedsConsent, "%s. Nothing was changed. To accept this, pass %s",
+		strings.Join(effects, "; "), strings.Join(flags, " "))
 }
 
 // changesSince lists how the cluster differs from the one that m was planned for.
@@ -116,12 +146,37 @@ func (s *State) beginRequest(p *planfile.Plan, next api.RolloutProgress, newID f
 	compressedHistory, err2 := compressJSON(history)
 	op, err3 := s.progressOp(next, crm.Input{Field: crm.NodePlan, Value: plan}, crm.Input{Field: crm.NodeEarlierRollouts, Value: compressedHistory})
 	req := s.guardedRequest(next.By, "placement.apply", append(s.expireTokenOps(next.StartedAt), op)...)
+	req.Ops = append(req.Ops, s.newSiteOps(p, newID)...)
+	return req, errors.Join(err1, err2, err3)
+}
+
+// newSiteOps returns the ops that create the sites of new nodes, and the sites and territories of new offices.
+func (s *State) newSiteOps(p *planfile.Plan, newID func() crm.RecordID) (ops []crm.Op) {
+	text := func(f crm.FieldID, value string) crm.Input { return crm.Input{Field: f, Value: crm.TextValue(value)} }
+	create := func(entity crm.EntityID, cells ...crm.Input) {
+		slices.SortFunc(cells, func(a, b crm.Input) int { return cmp.Compare(a.Field, b.Field) })
+		ops = append(ops, crm.Op{Kind: crm.OpCreate, Entity: entity, Record: newID(), Cells: cells})
+	}
+	offices := map[string]planfile.Office{}
 	for _, step := range p.Steps {
-		host := p.Move.Hosts[step.Site]
-		if _, exists := s.sites[host.Site]; step.Action == topology.Add && !exists {
-			req.Ops = append(req.Ops, crm.Op{Kind: crm.OpCreate, Entity: crm.EntitySite, Record: newID(),
-				Cells: []crm.Input{{Field: crm.SiteName, Value: crm.TextValue(host.Site)}, {Field: crm.SiteCity, Value: crm.TextValue(host.City)}}})
+		if host := p.Move.Hosts[step.Site]; step.Action == topology.Add {
+			offices[host.Site] = planfile.Office{City: host.City}
 		}
 	}
-	return req, errors.Join(err1, err2, err3)
+	maps.Copy(offices, p.Move.NewOffices)
+	for _, name := range slices.Sorted(maps.Keys(offices)) {
+		var grant []crm.Input
+		if _, isNew := p.Move.NewOffices[name]; isNew && len(s.fleet.Sites[name].Territories) == 0 {
+			if !s.territories[name] {
+				create(crm.EntityTerritory, text(crm.TerritoryCode, name), text(crm.TerritoryName, offices[name].City))
+			}
+			grant = []crm.Input{{Field: crm.SiteTerritories, Value: crm.ChoicesValue(name)}, text(crm.SiteHome, name)}
+		}
+		if site, exists := s.sites[name]; !exists {
+			create(crm.EntitySite, append(grant, text(crm.SiteName, name), text(crm.SiteCity, offices[name].City))...)
+		} else if grant != nil {
+			ops = append(ops, s.patch(crm.EntitySite, site.id, grant...))
+		}
+	}
+	return ops
 }

@@ -104,7 +104,7 @@ func (r *Runner) Rollback(ctx context.Context, actor string, serial int, o api.R
 			return err
 		case s.Plan != nil && serial != cmp.Or(s.Reverses, s.Serial):
 			return planError(CodeStale,
-				"rollout %d was not rolled back, because the latest is rollout %d by %s; check `tradepost plan history`",
+				"rollout %d was not rolled back, because the latest is rollout %d by %s; check `tradepost plan status`",
 				serial, s.Serial, s.By)
 		case s.Reverses != 0 && s.State.Active():
 			reversePlan = s.Plan
@@ -132,7 +132,7 @@ func (r *Runner) Abort(ctx context.Context, actor string) error {
 			return err
 		}
 		if !s.State.Active() {
-			return planError(crm.CodeNotFound, "no rollout is in progress; run `tradepost plan history` to see past rollouts")
+			return planError(crm.CodeNotFound, "no rollout is in progress; run `tradepost plan status` to see past rollouts")
 		}
 		p := s.RolloutProgress
 		p.State, p.Reason, p.EndedAt = api.RolloutAborted, "aborted by "+actor, r.timestamp()
@@ -153,6 +153,9 @@ func retryIfBusy(try func() error) error {
 func (r *Runner) timestamp() time.Time { return r.Now().UTC().Truncate(time.Second) }
 
 func (r *Runner) begin(ctx context.Context, s *State, p *planfile.Plan, next api.RolloutProgress, o api.RolloutOptions) error {
+	if err := CheckConsent(p.Move, s.Cluster(r.Cluster, 0), o.Consent); err != nil && !o.DryRun {
+		return err
+	}
 	next.StartedAt, next.HoldSeconds = r.timestamp(), o.Hold.Seconds()
 	req, err := s.beginRequest(p, next, func() crm.RecordID { return crm.NewRecordID(r.Now(), r.Rand) })
 	if err != nil || o.DryRun {
@@ -236,7 +239,7 @@ func (r *Runner) storeProgress(ctx context.Context, s *State, actor string, p ap
 func (r *Runner) commit(ctx context.Context, req crm.Request) error {
 	_, err := r.Masters.Commit(ctx, req)
 	if err != nil && crm.CodeOf(err) == crm.CodeGuard {
-		return planError(CodeBusy, "a rollout was started or changed concurrently: see `tradepost plan history`")
+		return planError(CodeBusy, "a rollout was started or changed concurrently: see `tradepost plan status`")
 	}
 	return err
 }

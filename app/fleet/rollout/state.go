@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -30,6 +31,7 @@ type State struct {
 	rolloutRecord  crm.RecordID // record of the lowest-numbered node, whose fields store the rollout
 	storedProgress crm.Value    // RolloutProgress as stored; every rollout edit is guarded by this value
 	sites          map[string]siteRecord
+	territories    map[string]bool              // by code
 	versions       map[crm.RecordID]crm.Version // record versions of nodes, sites and join tokens
 	beginRev       crm.Rev                      // revision at which the plan was stored
 	unusedTokens   []crm.RecordID               // join tokens to expire when the rollout ends; see readTokens
@@ -50,16 +52,19 @@ func Read(r *store.Reader) (*State, error) {
 	s := &State{
 		RolloutProgress: api.RolloutProgress{State: api.RolloutNone},
 		fleet:           fleet,
+		territories:     map[string]bool{},
 		sites:           map[string]siteRecord{},
 		versions:        map[crm.RecordID]crm.Version{},
 	}
 	var lowestNode *crm.Record
-	for _, entity := range []crm.EntityID{crm.EntityNode, crm.EntitySite} {
+	for _, entity := range []crm.EntityID{crm.EntityNode, crm.EntitySite, crm.EntityTerritory} {
 		for rec, err := range r.Scan(r.Schema().EntityByID(entity)) {
 			if err != nil {
 				return nil, err
 			}
 			switch s.versions[rec.ID] = r.Version(rec); {
+			case entity == crm.EntityTerritory:
+				s.territories[rec.Value(crm.TerritoryCode).Str()] = true
 			case entity == crm.EntitySite:
 				s.sites[rec.Value(crm.SiteName).Str()] = siteRecord{rec.ID, rec.Stamp.Rev}
 			case lowestNode == nil || rec.Value(crm.NodeNumber).Int() < lowestNode.Value(crm.NodeNumber).Int():
@@ -178,6 +183,15 @@ func (s *State) PendingNodes() (out []api.PendingNode) {
 		}
 	}
 	return out
+}
+
+// JoinRole returns the role in which the node joins. A master joins as a non-voter and is promoted after
+// verification.
+func JoinRole(node api.PendingNode) auth.Role {
+	if node.Master {
+		return auth.RoleNonvoter
+	}
+	return auth.RoleReplica
 }
 
 // Removes reports whether a remaining step removes the node.

@@ -127,7 +127,8 @@ func (ev stepEval) add() stepResult {
 	case ev.node.Node == 0:
 		return wait("waiting for a node to join at %s", ev.step.Site)
 	case ev.node.Master != ev.step.Master:
-		return pause("node %d joined at %s with a different role than planned: remove it and rejoin with the bundle", ev.node.Node, ev.step.Site)
+		return pause("node %d joined at %s with a different role than planned: remove it and run `tradepost apply` for a new join command",
+			ev.node.Node, ev.step.Site)
 	case !slices.ContainsFunc(discovery.Roles, ev.node.Serves):
 		return stepResult{}
 	}

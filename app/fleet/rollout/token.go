@@ -30,7 +30,7 @@ func (s *State) readTokens(r *store.Reader) error {
 }
 
 // expireTokenOps returns the ops that expire the tokens found by readTokens. Otherwise anyone with an
-// unused bundle for a master could join the cluster and obtain every record and the cluster's key.
+// unused token for a master could join the cluster and obtain every record and the cluster's key.
 func (s *State) expireTokenOps(at time.Time) (ops []crm.Op) {
 	for _, id := range s.unusedTokens {
 		ops = append(ops, s.patch(crm.EntityJoinToken, id, crm.Input{Field: crm.JoinTokenUntil, Value: crm.InstantValue(at)}))

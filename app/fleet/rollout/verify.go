@@ -20,6 +20,11 @@ type Hints func(f discovery.Fleet, site string) map[crm.NodeID]discovery.Hint
 func (s *State) Drift() []string {
 	m := s.Plan.Move
 	current := s.Cluster("", 0).Fleet(m.Hosts)
+	for name, h := range m.Hosts {
+		if _, isNew := m.NewOffices[h.Site]; isNew && !m.To.HasNode(name) {
+			delete(current.Holds, name) // the territory belongs to the node that replaces this one
+		}
+	}
 	out := append([]string{}, current.Differences(m.To)...)
 	for _, role := range current.Shifting {
 		out = append(out, fmt.Sprintf("the traffic shift for %s is incomplete", role))

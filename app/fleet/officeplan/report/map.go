@@ -58,22 +58,22 @@ func drawMap(p *officeplan.Plan) worldMap {
 	offices := slices.SortedStableFunc(slices.Values(p.Offices), func(a, b officeplan.Office) int { return b.People - a.People })
 	positions := map[string]point{}
 	for _, o := range offices {
-		positions[o.City] = view.place(o)
+		positions[o.Name] = view.place(o)
 		class := "master"
-		if roles, _ := p.NodesIn(o.City); roles == "" {
+		if roles, _ := p.NodesIn(o.Name); roles == "" {
 			class = "office"
 		} else if roles == string(officeplan.Replica) {
 			class = "replica"
 		}
 		radius := 3 + 5*math.Sqrt(float64(o.People)/float64(offices[0].People))
-		m.Markers = append(m.Markers, marker{positions[o.City], radius, class, o.City})
-		labels.reserve(positions[o.City], radius)
+		m.Markers = append(m.Markers, marker{positions[o.Name], radius, class, o.Name})
+		labels.reserve(positions[o.Name], radius)
 	}
 	for i, o := range offices {
-		at, node := positions[o.City], positions[o.ServedBy]
+		at, node := positions[o.Name], positions[o.ServedBy]
 		away := math.Copysign(1, at.X-node.X) // the side that the route does not cross
-		labels.place(o.City, at, m.Markers[i].Radius, []point{{away, 0}, {-away, 0}, {0, -1}, {0, 1}, {away, -0.7}, {-away, -0.7}, {away, 0.7}, {-away, 0.7}})
-		if o.ServedBy != o.City {
+		labels.place(o.Name, at, m.Markers[i].Radius, []point{{away, 0}, {-away, 0}, {0, -1}, {0, 1}, {away, -0.7}, {-away, -0.7}, {away, 0.7}, {-away, 0.7}})
+		if o.ServedBy != o.Name && !o.Cloud {
 			m.Routes = append(m.Routes, route{at, node})
 		}
 	}

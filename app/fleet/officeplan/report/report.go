@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app/fleet/officeplan"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 )
 
 //go:generate go run gen.go ../../../../web/node_modules/world-atlas/land-50m.json
@@ -30,7 +31,7 @@ func Render(p *officeplan.Plan, file string, at time.Time) ([]byte, error) {
 	var b bytes.Buffer
 	err = t.Execute(&b, map[string]any{
 		"Plan": p, "File": file, "Date": at.Format(time.DateOnly),
-		"Map": drawMap(p), "Chart": drawChart(p), "Tables": officeTables(p),
+		"Map": drawMap(p), "Chart": drawChart(p), "Offices": officeRows(p), "Legend": planfile.OutcomeLegend,
 	})
 	return b.Bytes(), err
 }
@@ -41,16 +42,10 @@ type officeRow struct {
 	Cost  float64
 }
 
-// officeTables splits the offices into two tables that stand side by side, unless there are few.
-func officeTables(p *officeplan.Plan) [][]officeRow {
-	var rows []officeRow
+func officeRows(p *officeplan.Plan) (rows []officeRow) {
 	for _, o := range p.Offices {
-		roles, cost := p.NodesIn(o.City)
+		roles, cost := p.NodesIn(o.Name)
 		rows = append(rows, officeRow{o, roles, cost})
 	}
-	if len(rows) < 6 {
-		return [][]officeRow{rows}
-	}
-	half := (len(rows) + 1) / 2
-	return [][]officeRow{rows[:half], rows[half:]}
+	return rows
 }

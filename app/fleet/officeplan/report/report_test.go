@@ -27,6 +27,9 @@ func TestRender(t *testing.T) {
 		if bad != nil || !strings.Contains(string(page), p.Recommendation()) {
 			t.Errorf("%q: the page contains %q or lacks the recommendation", rows, bad)
 		}
+		if !strings.Contains(string(page), "<td>yes<td>all data and the CA key") {
+			t.Errorf("%q: the page does not say what the head office holds", rows)
+		}
 		m := drawMap(p)
 		if len(m.Labels) != len(p.Offices) || m.Land == "" {
 			t.Errorf("%q: got labels %v and %d bytes of land", rows, m.Labels, len(m.Land))

@@ -22,15 +22,15 @@ import (
 // rolloutFlags are the flags of the commands that start a rollout.
 type rolloutFlags struct {
 	api.RolloutOptions
-	detach    bool
-	bundleDir string
+	detach bool
 }
 
 func (r *rolloutFlags) register(f *pflag.FlagSet) {
 	f.DurationVar(&r.Hold, "bake-time", api.DefaultShiftHold, "time to monitor the nodes at each traffic stage (10%, 50% and 100% of clients)")
 	f.BoolVar(&r.DryRun, "dry-run", false, "validate the plan and show its steps without applying it")
 	f.BoolVar(&r.detach, "detach", false, "start the rollout and exit without waiting")
-	f.StringVar(&r.bundleDir, "bundles", ".", "output directory for the install bundles of new sites")
+	f.StringSliceVar(&r.OnlineOnly, "allow-online-only", nil, "sites that may lose the ability to save edits offline")
+	f.StringSliceVar(&r.Masters, "allow-master", nil, "branches that may get a master, which holds all data and the CA key")
 }
 
 func applyCommand(c *cli.Env) *cobra.Command {
@@ -40,8 +40,11 @@ func applyCommand(c *cli.Env) *cobra.Command {
 		Short: "Apply a placement plan to the cluster",
 		Long: `Start a rollout of a saved placement plan. The masters add the new nodes, warm them up,
 verify their data against the masters, shift 10%, 50% and 100% of the clients, then drain
-and remove the old nodes. For each new site, the command writes an install bundle with a
-join token, a config file and startup scripts.
+and remove the old nodes. For each new node, the command prints the command to run on its
+machine.
+
+No site loses offline editing unless --allow-online-only names it, and no branch gets a
+master unless --allow-master names it. --yes does not replace these flags.
 
 A plan from a list of offices is matched to the cluster's nodes and sites by city. A plan
 from a placement spec is rejected if it was edited or if the cluster has changed since.
@@ -52,7 +55,7 @@ that is being applied, the command follows the current rollout.
 Run this command against a master.`,
 		Example: `  tradepost plan offices.csv --save plan.json
   tradepost apply plan.json
-  tradepost plan verify`,
+  tradepost plan status`,
 		Args: cli.WantArgs("[PLAN]"),
 	}
 	flags.register(cmd.Flags())
@@ -75,7 +78,7 @@ func applyPlanFile(ctx context.Context, c *cli.Env, cl *client.Client, name stri
 	saved, err := readPlan(c, name)
 	plan := saved.plan
 	if saved.offices != nil {
-		plan, err = bindOfficePlan(ctx, c, cl, name, saved.offices)
+		plan, err = bindOfficePlan(ctx, c, cl, name, saved.offices, flags.OnlineOnly)
 	}
 	if err != nil {
 		return err
@@ -99,12 +102,25 @@ func applyPlanFile(ctx context.Context, c *cli.Env, cl *client.Client, name stri
 // beginRollout shows a validated plan, prompts for confirmation, calls begin to start the rollout, and
 // prints its progress. In a dry run, it only prints the plan's steps.
 func beginRollout(ctx context.Context, c *cli.Env, api *client.Client, plan *planfile.Plan, flags rolloutFlags, begin func() error) error {
-	if flags.DryRun {
-		c.Note("Dry run: all steps preserve quorum, fault tolerance and data residency. No changes were made.")
-		return c.Print(cli.NewListing(plan.Steps), func(w io.Writer) { showSteps(w, plan.Steps) })
+	cluster, err := api.Placement().PlannerInput(ctx)
+	if err != nil {
+		return err
 	}
+	showOutcomes(c.Stderr, plan.Offices)
 	for _, note := range plan.Move.Notes {
 		c.Note("%s", note)
+	}
+	// The masters check this too, but only after the confirmation.
+	refusal := rollout.CheckConsent(plan.Move, cluster, flags.Consent)
+	if flags.DryRun {
+		c.Note("Dry run: all steps preserve quorum, fault tolerance and data residency. No changes were made.")
+		if refusal != nil {
+			c.Note("The rollout needs consent: %v", refusal)
+		}
+		return c.Print(cli.NewListing(plan.Steps), func(w io.Writer) { showSteps(w, plan.Steps) })
+	}
+	if refusal != nil {
+		return refusal
 	}
 	if plan.HasChanges && !c.Yes {
 		showSteps(c.Stderr, plan.Steps)
@@ -125,7 +141,7 @@ func placementRollback(c *cli.Env) *cobra.Command {
 		Short: "Roll back the last rollout",
 		Long: `Stop the last rollout if it is still running, and return the cluster to its previous
 placement with the same safety checks. A node that was removed must rejoin; the command
-writes an install bundle for it.
+prints its join command. Removing a replica needs --allow-online-only, as for "apply".
 
 The command acts only on the rollout that it shows. If another rollout starts before you
 confirm, it fails and changes nothing.`,
@@ -143,7 +159,10 @@ confirm, it fails and changes nothing.`,
 		if err != nil {
 			return err
 		}
-		serial := cmp.Or(latest.Reverses, latest.Serial) // a rollback that is already running is followed
+		if latest.Reverses != 0 && latest.State.Active() && !flags.DryRun {
+			return followRollout(cmd.Context(), c, cl, flags)
+		}
+		serial := cmp.Or(latest.Reverses, latest.Serial)
 		plan, err := cl.Placement().RollBack(cmd.Context(), serial, api.RolloutOptions{Hold: flags.Hold, DryRun: true})
 		if err != nil {
 			return err

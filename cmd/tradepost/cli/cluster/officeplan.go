@@ -160,17 +160,18 @@ func showOfficeFrontier(w io.Writer, p *officeplan.Plan) {
 }
 
 func showOffices(w io.Writer, p *officeplan.Plan) {
-	g := cli.NewGrid("office", "country", "people", "node", "cost", "served by", "round trip")
-	g.RightAligned = []int{2, 4, 6}
+	g := cli.NewGrid("office", "country", "people", "node", "cost", "served by", "round trip", "works offline", "holds")
+	g.RightAligned, g.NoTruncate = []int{2, 4, 6}, true
 	for _, o := range p.Offices {
-		roles, cost := p.NodesIn(o.City)
+		roles, cost := p.NodesIn(o.Name)
 		amount := ""
 		if roles != "" {
 			amount = officeplan.FormatAmount(cost)
 		}
-		g.Add(o.City, o.Country, o.People, roles, amount, o.ServedBy, officeplan.FormatMillis(o.Millis, o.Estimated))
+		g.Add(o.Name, o.Country, o.People, roles, amount, o.ServedBy, o.RoundTrip(), o.OfflineText(), o.DataText())
 	}
 	g.Render(w)
+	fmt.Fprintln(w, planfile.OutcomeLegend)
 }
 
 func showList(w io.Writer, title string, items []string) {
@@ -184,7 +185,9 @@ func showList(w io.Writer, title string, items []string) {
 
 // bindOfficePlan returns the rollout plan that gives the cluster the nodes of a plan for a list of offices.
 // If that plan is being applied, it returns the plan of the current rollout.
-func bindOfficePlan(ctx context.Context, c *cli.Env, cl *client.Client, name string, offices *officeplan.Plan) (*planfile.Plan, error) {
+func bindOfficePlan(
+	ctx context.Context, c *cli.Env, cl *client.Client, name string, offices *officeplan.Plan, onlineOnly []string,
+) (*planfile.Plan, error) {
 	current, err := cl.Placement().Status(ctx, crm.Consistency{})
 	if err != nil {
 		return nil, err
@@ -196,7 +199,7 @@ func bindOfficePlan(ctx context.Context, c *cli.Env, cl *client.Client, name str
 	if err != nil {
 		return nil, err
 	}
-	plan, err := offices.Bind(ctx, cluster, c.Now())
+	plan, err := offices.Bind(ctx, cluster, onlineOnly, c.Now())
 	if err := planningError(ctx, name, err); err != nil {
 		return nil, err
 	}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,13 +17,11 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/fleet/planner"
-	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
 func placementCommand(c *cli.Env) *cobra.Command {
 	cmd := placementPlan(c)
-	cmd.AddCommand(placementShow(c), placementFrontier(c), placementExplain(c), placementDiff(c),
-		placementVerify(c), placementRollback(c), placementAbort(c), placementHistory(c))
+	cmd.AddCommand(placementFrontier(c), placementExplain(c), placementStatus(c), placementRollback(c), placementAbort(c))
 	return cmd
 }
 
@@ -34,14 +34,24 @@ func placementPlan(c *cli.Env) *cobra.Command {
 		Short: "Compute the best placement of nodes",
 		Long: `Compute where to run nodes, to minimize the combined cost of hosting and latency.
 
-FILE is usually a list of offices: a .csv file with the columns city and people, and
-optionally country and monthly cost. This needs no cluster. The command prints the cost
-and latency for each number of nodes, a recommendation and all its assumptions, and writes
-an HTML report with a map.
+FILE is usually a list of offices: a .csv file with the columns city and people. Optional
+columns are country, monthly cost and url, and these, with yes or no:
+
+  unreliable   the link often fails: the office gets its own replica and serves no other
+  nat          other offices cannot connect to it: it serves no other office
+  head office  hosts the masters (default: the largest office)
+  cloud        the line is a cloud region, with 0 people, which may host masters
+  masters      the office may host masters, which hold all data and the CA key
+
+This needs no cluster. The command prints the cost and latency for each number of nodes,
+a recommendation, whether each office works offline and what data it holds, and all
+assumptions. It also writes an HTML report with a map.
 
 For control over services, data residency and latency limits, FILE can be a placement spec
 in YAML; see docs/operations/placement.md. If the plan is not proven optimal, the output
-shows the optimality gap: how much better the best plan could be.`,
+shows the optimality gap: how much better the best plan could be.
+
+If FILE is a .json file that --save wrote, the command prints that plan again.`,
 		Example: `  tradepost plan offices.csv
   tradepost plan offices.csv --node-cost 60 --nodes 8 --save plan.json
   tradepost plan fleet.yaml --rtt cluster --demand cluster --save plan.json`,
@@ -52,6 +62,12 @@ shows the optimality gap: how much better the best plan could be.`,
 	offices.register(cmd.Flags())
 	cmd.Flags().StringVar(&to, "save", "", "file to save the plan to")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if isSavedPlan(c, args[0]) {
+			if err := rejectFlags(cmd, slices.Concat(specFlagNames, officeFlagNames, []string{"save"}), "a new plan"); err != nil {
+				return err
+			}
+			return printSavedPlan(c, args[0])
+		}
 		if isOfficeList(args[0]) {
 			if err := rejectFlags(cmd, specFlagNames, "a placement spec in YAML"); err != nil {
 				return err
@@ -100,49 +116,36 @@ func savePlan(c *cli.Env, name string, plan any) error {
 	return nil
 }
 
-func placementShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:     "show PLAN",
-		Short:   "Show a saved plan",
-		Example: `  tradepost plan show plan.json`,
-		Args:    cli.WantArgs("PLAN"),
-		RunE: func(_ *cobra.Command, args []string) error {
-			saved, err := readPlanToShow(c, args[0])
-			if err != nil {
-				return err
-			}
-			if saved.offices != nil {
-				return printOfficePlan(c, saved.offices)
-			}
-			return c.Print(cli.NewDetail(saved.plan), func(w io.Writer) { showPlan(w, saved.plan) })
-		},
+// isSavedPlan reports whether the named file was written by --save. Other errors are left to the caller's own read.
+func isSavedPlan(c *cli.Env, name string) bool {
+	if filepath.Ext(name) != ".json" {
+		return false
 	}
+	b, err := c.ReadFile(name)
+	var head struct{ Digest string } // a spec can be JSON too
+	return err == nil && (officeplan.IsPlan(b) || json.Unmarshal(b, &head) == nil && head.Digest != "")
+}
+
+// printSavedPlan prints the named plan file, with a warning if it was edited.
+func printSavedPlan(c *cli.Env, name string) error {
+	saved, err := readPlan(c, name)
+	if err != nil {
+		return err
+	}
+	if saved.offices != nil {
+		return printOfficePlan(c, saved.offices)
+	}
+	if edited := saved.plan.EditedMembers(); len(edited) > 0 {
+		c.Note("%s was changed after it was created, in: %s. Its figures may be wrong, and apply will reject it.",
+			name, cli.Sanitize(strings.Join(edited, ", ")))
+	}
+	return c.Print(cli.NewDetail(saved.plan), func(w io.Writer) { showPlan(w, saved.plan) })
 }
 
 // A savedPlan is the content of a plan file. Exactly one field is set.
 type savedPlan struct {
 	plan    *planfile.Plan   // from a placement spec
 	offices *officeplan.Plan // from a list of offices
-}
-
-func (s savedPlan) fleet() topology.Fleet {
-	if s.offices != nil {
-		return s.offices.Fleet()
-	}
-	return s.plan.Fleet()
-}
-
-// readPlanToShow is like readPlan, but prints a warning if the plan was edited.
-func readPlanToShow(c *cli.Env, name string) (savedPlan, error) {
-	saved, err := readPlan(c, name)
-	if saved.plan == nil {
-		return saved, err
-	}
-	if edited := saved.plan.EditedMembers(); len(edited) > 0 {
-		c.Note("%s was changed after it was created, in: %s. Its figures may be wrong, and apply will reject it.",
-			name, cli.Sanitize(strings.Join(edited, ", ")))
-	}
-	return saved, nil
 }
 
 func readPlan(c *cli.Env, name string) (saved savedPlan, err error) {
@@ -162,25 +165,4 @@ func readPlan(c *cli.Env, name string) (saved savedPlan, err error) {
 		return saved, cli.UsageError(name, "%v", err)
 	}
 	return saved, nil
-}
-
-func placementDiff(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:     "diff PLAN PLAN",
-		Short:   "Show the steps from one saved plan to another",
-		Example: `  tradepost plan diff current.json proposed.json`,
-		Args:    cli.WantArgs("PLAN", "PLAN"),
-		RunE: func(_ *cobra.Command, args []string) error {
-			from, err := readPlanToShow(c, args[0])
-			if err != nil {
-				return err
-			}
-			to, err := readPlanToShow(c, args[1])
-			if err != nil {
-				return err
-			}
-			steps := topology.Steps(from.fleet(), to.fleet())
-			return c.Print(cli.NewListing(steps), func(w io.Writer) { showSteps(w, steps) })
-		},
-	}
 }

@@ -65,7 +65,7 @@ func showSiteExplanation(w io.Writer, reason planner.Reason, currency string) {
 	}
 	switch {
 	case reason.Pinned:
-		fmt.Fprintln(w, "It is pinned by \"must\" in the spec, so hosting cost and demand have no effect.")
+		fmt.Fprintln(w, `It is pinned by "must" or "unreliable" in the spec, so hosting cost and demand have no effect.`)
 	case reason.BreakEvenRent != nil:
 		fmt.Fprintf(w, "A hosting cost %s %.2f (currently %.2f) would %s.\n", direction, *reason.BreakEvenRent, reason.Rent, effect)
 	case reason.Margin != nil && !reason.Unfinished:

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -21,6 +22,7 @@ func showPlan(w io.Writer, p *planfile.Plan) {
 	}
 	sites.Render(w)
 	fmt.Fprintln(w)
+	showOutcomes(w, p.Offices)
 	roles := cli.NewGrid("role", "mean latency", "p50", "p95", "in slo")
 	for _, r := range p.Roles {
 		roles.Add(r.Name, r.Mean.Text("%.1f ms"), r.P50.Text("%.1f ms"), r.P95.Text("%.1f ms"), r.Within.Text("%.0f %%"))
@@ -51,6 +53,20 @@ func showPlan(w io.Writer, p *planfile.Plan) {
 	}
 	fmt.Fprintln(w)
 	showSteps(w, p.Steps)
+}
+
+func showOutcomes(w io.Writer, offices []planfile.OfficeOutcome) {
+	g := cli.NewGrid("office", "works offline", "holds")
+	g.NoTruncate = true
+	for _, o := range offices {
+		name := cmp.Or(o.City, o.Site)
+		if o.Site != "" && !planfile.SameCity(name, o.Site) {
+			name += " (" + o.Site + ")"
+		}
+		g.Add(name, o.OfflineText(), o.DataText())
+	}
+	g.Render(w)
+	fmt.Fprintf(w, "%s\n\n", planfile.OutcomeLegend)
 }
 
 func raftRole(p *planfile.Plan, site string) string {

@@ -2,9 +2,9 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"path/filepath"
+	"io"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
@@ -12,7 +12,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 const (
@@ -23,11 +22,9 @@ const (
 	rolloutRetryTimeout = 2 * time.Minute
 	// selfRemovalTimeout replaces rolloutRetryTimeout when the rollout removes the node that is being polled.
 	selfRemovalTimeout = 10 * time.Second
-	// bundleTTL is how long the join token in a bundle is valid.
-	bundleTTL = 24 * time.Hour
 )
 
-// followRollout writes the install bundles of the latest rollout and prints its progress until it ends.
+// followRollout prints the join commands of the latest rollout, and then its progress until it ends.
 func followRollout(ctx context.Context, c *cli.Env, cl *client.Client, flags rolloutFlags) error {
 	p, err := cl.Placement().Status(ctx, crm.Consistency{})
 	if err != nil {
@@ -36,8 +33,9 @@ func followRollout(ctx context.Context, c *cli.Env, cl *client.Client, flags rol
 	if p.Plan == nil {
 		return cli.UsageError("PLAN", "no plan has been applied; create one with `tradepost plan FILE --save PLAN`")
 	}
-	if err := writeSiteBundles(ctx, c, cl, p, flags.bundleDir); err != nil {
-		c.Note("Rollout %d is waiting for its new nodes. Run `tradepost apply --bundles DIR` to write their bundles.", p.Serial)
+	tokens, err := addPendingNodes(ctx, c, cl, p)
+	if err != nil {
+		c.Note("Rollout %d is waiting for its new nodes. Run `tradepost apply` for their join commands.", p.Serial)
 		return err
 	}
 	if p.RemovesSelf {
@@ -45,12 +43,16 @@ func followRollout(ctx context.Context, c *cli.Env, cl *client.Client, flags rol
 	}
 	for reported := (api.RolloutProgress{Serial: p.Serial}); ; {
 		if p.Serial != reported.Serial || p.State == api.RolloutAborted {
-			const message = "the rollout was aborted or superseded; see `tradepost plan history`"
+			const message = "the rollout was aborted or superseded; see `tradepost plan status`"
 			return &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprintf("rollout %d", reported.Serial), Message: message}
 		}
 		printStepProgress(c, reported, p)
 		if reported = p.RolloutProgress; flags.detach || !p.State.Active() {
-			return printRolloutProgress(c, reported)
+			out := struct {
+				api.RolloutProgress
+				JoinTokens []api.JoinToken `json:"join_tokens,omitempty"`
+			}{reported, tokens}
+			return c.Print(cli.NewDetail(out), func(w io.Writer) { showRolloutProgress(w, reported) })
 		}
 		timeout := rolloutRetryTimeout
 		if p.RemovesSelf {
@@ -92,34 +94,42 @@ func pollPlacement(ctx context.Context, c *cli.Env, cl *client.Client, timeout t
 	}
 }
 
-func writeSiteBundles(ctx context.Context, c *cli.Env, cl *client.Client, p api.Placement, dir string) error {
+// addPendingNodes creates and prints a join token for each pending node that has no valid one.
+func addPendingNodes(ctx context.Context, c *cli.Env, cl *client.Client, p api.Placement) (created []api.JoinToken, _ error) {
+	if len(p.PendingNodes) == 0 {
+		return nil, nil
+	}
+	if p.Simulated {
+		c.Note("tradepost dev will start the new nodes.")
+		return nil, nil
+	}
+	earlier, err := cl.JoinTokens().List(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, node := range p.PendingNodes {
-		name := filepath.Join(dir, fmt.Sprintf("rollout-%d-%s.tar.gz", p.Serial, filepath.Base(wan.Key(node.Name))))
-		if p.Simulated {
-			c.Note("%s: tradepost dev will start the node.", node.Name)
-		} else if _, err := c.ReadFile(name); err == nil {
-			c.Note("%s: bundle %s already exists. Delete it to generate a new join token.", node.Name, name)
-		} else if err := writeSiteBundle(ctx, c, cl, node, name); err != nil {
-			return err
+		in := api.NewNode{Site: node.Site, Role: string(rollout.JoinRole(node)), URL: node.URL}
+		if i := slices.IndexFunc(earlier, func(t api.JoinTokenInfo) bool {
+			return t.Status == "open" && t.Site == in.Site && t.Role == in.Role && (in.URL == "" || t.URL == in.URL)
+		}); i >= 0 {
+			c.Note("%s already has a join command. For a new one, run `tradepost node remove %s` and apply again.", node.Name, earlier[i].ID)
+			earlier = slices.Delete(earlier, i, i+1)
+			continue
+		}
+		token, err := cl.Nodes().Add(ctx, in)
+		if err != nil {
+			return nil, err
+		}
+		created = append(created, token)
+		c.Note("%s:", node.Name)
+		if node.Master && node.URL == "" && !token.LocalOnly {
+			c.Note("The plan gives this master no URL, so add --url https://NAME to its command.")
+		}
+		if c.Format != cli.FormatTable { // standard output is one document, which is printed last
+			c.Note("%s", token.Command)
+		} else if err := printJoinCommand(c, token); err != nil {
+			return nil, err
 		}
 	}
-	return nil
-}
-
-func writeSiteBundle(ctx context.Context, c *cli.Env, cl *client.Client, node api.PendingNode, name string) error {
-	f, err := c.Create(name)
-	if err != nil {
-		return cli.LocalError("write", name, err)
-	}
-	token, err := cl.Nodes().Add(ctx, api.NewNode{Site: node.Site, Role: string(rollout.JoinRole(node)), TTL: new(api.Duration(bundleTTL))})
-	if err == nil {
-		err = rollout.Bundle{PendingNode: node, JoinString: token.Token, CreatedAt: c.Now()}.Write(f)
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, c.Remove(name))
-	}
-	c.Note("%s: extract %s on the new machine and run %s/install.sh or container.sh. "+
-		"The bundle contains a secret join token that is valid for 24 hours.",
-		node.Name, name, node.Site)
-	return nil
+	return created, nil
 }

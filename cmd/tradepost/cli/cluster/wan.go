@@ -3,10 +3,12 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
@@ -14,17 +16,16 @@ func wanCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "wan",
 		Short: "Measure WAN links and simulate outages",
-		Long: `Measure the network links between sites. The cut, satellite, heal and show commands
+		Long: `Measure the network links between sites. The cut, satellite and heal commands
 control the simulated WAN of "tradepost dev".`,
 	},
-		wanProbe(c), wanMatrix(c), wanLinks(c), wanHistory(c), wanDemand(c), wanImport(c), wanExport(c),
+		wanProbe(c), wanMatrix(c), wanLinks(c), wanDemand(c), wanImport(c),
 		simulatedWANCommand(c, "cut SITE", "Disconnect a site from the simulated WAN",
 			"  tradepost wan cut lagos", cli.WantArgs("SITE"), "cut", client.SimulatedWAN.Cut),
 		simulatedWANCommand(c, "satellite SITE", "Simulate a link of 64 kbit/s and 700 ms that resets every 20 to 40 s",
 			"  tradepost wan satellite lagos", cli.WantArgs("SITE"), "slowed", client.SimulatedWAN.Satellite),
 		simulatedWANCommand(c, "heal [SITE]", "Restore the simulated links of one or all sites",
-			"  tradepost wan heal lagos\n  tradepost wan heal", cli.WantArgs("[SITE]"), "healed", client.SimulatedWAN.Heal),
-		wanShow(c))
+			"  tradepost wan heal lagos\n  tradepost wan heal", cli.WantArgs("[SITE]"), "healed", client.SimulatedWAN.Heal))
 }
 
 func simulatedWANCommand(
@@ -54,33 +55,17 @@ func simulatedWANCommand(
 	}
 }
 
-func wanShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:     "show",
-		Short:   "Show the links of the simulated WAN",
-		Example: `  tradepost wan show`,
-		Args:    cli.WantArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := c.Client()
-			if err != nil {
-				return err
-			}
-			links, err := api.SimulatedWAN().Links(cmd.Context())
-			if err != nil {
-				return err
-			}
-			g := cli.NewGrid("from", "to", "rtt", "state", "bytes")
-			g.RightAligned = []int{2, 4}
-			for _, l := range links {
-				state := "online"
-				if l.Cut {
-					state = "offline"
-				} else if l.Satellite {
-					state = "satellite"
-				}
-				g.Add(l.A, l.B, fmt.Sprintf("%.1f ms", l.RTTMillis), state, l.Bytes)
-			}
-			return c.Print(cli.NewListing(links), g.Render)
-		},
+func showSimulatedLinks(w io.Writer, links []api.SimulatedLink) {
+	g := cli.NewGrid("from", "to", "simulated rtt", "state", "bytes")
+	g.RightAligned = []int{2, 4}
+	for _, l := range links {
+		state := "online"
+		if l.Cut {
+			state = "offline"
+		} else if l.Satellite {
+			state = "satellite"
+		}
+		g.Add(l.A, l.B, fmt.Sprintf("%.1f ms", l.RTTMillis), state, l.Bytes)
 	}
+	g.Render(w)
 }

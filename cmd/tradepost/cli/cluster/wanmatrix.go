@@ -35,11 +35,15 @@ func wanMatrix(c *cli.Env) *cobra.Command {
 		Short: "Show round-trip times between locations",
 		Long: `Show the median round-trip time, in milliseconds, between all locations or between the
 given sites and cities. Unmeasured pairs are marked as imported, estimated or unknown.
-For the underlying measurements, use "tradepost wan links".`,
-		Example:           "  tradepost wan matrix\n  tradepost wan matrix lisbon tokyo -o json",
+For the underlying measurements, use "tradepost wan links".
+
+A saved matrix has the columns from,to,rtt_ms, without the estimated and unknown pairs.
+"wan import", "plan --rtt" and "dev --wan" accept it.`,
+		Example:           "  tradepost wan matrix\n  tradepost wan matrix lisbon tokyo --save measured.csv",
 		Args:              cli.WantArgs("[SITE...]"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 	}
+	to := cmd.Flags().String("save", "", "CSV file to save the matrix to")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, err := fetchWANTable(cmd.Context(), c)
 		if err != nil {
@@ -48,6 +52,15 @@ For the underlying measurements, use "tradepost wan links".`,
 		if len(args) > 0 {
 			if t, err = t.Subset(args...); err != nil {
 				return cli.UsageError("", "%v", err)
+			}
+		}
+		if *to != "" {
+			var csv bytes.Buffer
+			if err := t.WriteCSV(&csv); err != nil {
+				return err
+			}
+			if err := c.WriteFile(*to, csv.Bytes(), 0o644); err != nil {
+				return cli.LocalError("write", *to, err)
 			}
 		}
 		return c.Print(cli.NewDetail(t), func(w io.Writer) { showMatrix(w, t, c.Now()) })
@@ -96,25 +109,6 @@ func formatMillis(ms float64) string {
 		return "<0.1"
 	}
 	return fmt.Sprintf("%.1f", ms)
-}
-
-func wanExport(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:   "export",
-		Short: "Export round-trip times as CSV",
-		Long: `Write the measured and imported round-trip times to standard output as CSV with the
-columns from,to,rtt_ms. Estimated and unknown pairs are omitted. "wan import", "plan
---rtt" and "dev --wan" accept this format.`,
-		Example: "  tradepost wan export > measured.csv",
-		Args:    cli.WantArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			t, err := fetchWANTable(cmd.Context(), c)
-			if err != nil {
-				return err
-			}
-			return t.WriteCSV(c.Stdout)
-		},
-	}
 }
 
 func wanImport(c *cli.Env) *cobra.Command {

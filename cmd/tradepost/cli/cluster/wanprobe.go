@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -105,48 +107,32 @@ func measureRTTs(ctx context.Context, cl *client.Client, n api.Node) ([]time.Dur
 }
 
 func wanLinks(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:     "links",
-		Short:   "Show the latency, jitter, loss and throughput of each link",
-		Long:    `Show the latest probe result for each link.`,
-		Example: `  tradepost wan links`,
-		Args:    cli.WantArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := c.Client()
-			if err != nil {
-				return err
-			}
-			links, err := api.WAN().Links(cmd.Context())
-			if err != nil {
-				return err
-			}
-			warnIfPartial(c, links.Partial)
-			return printLinks(c, links.Items)
-		},
-	}
-}
-
-func wanHistory(c *cli.Env) *cobra.Command {
 	var period time.Duration
 	cmd := &cobra.Command{
-		Use:   "history [SITE] [SITE]",
-		Short: "Show past probe results for a site or a pair of sites",
-		Long: `Show past probe results, oldest first. Each node keeps the last 20,000 results that it
-measured or received. A master has results from all nodes; a replica keeps its own
-results for longer.`,
-		Example:           "  tradepost wan history lisbon frankfurt --last 72h",
+		Use:   "links [SITE] [SITE]",
+		Short: "Show the latency, jitter, loss and throughput of links",
+		Long: `Show the latest probe of each link. Under "tradepost dev", also show the state of the
+simulated links.
+
+For one site, a pair of sites or a time range, show all probes, oldest first. Each node
+keeps the last 20,000 that it measured or received. A master has those of all nodes; a
+replica keeps its own for longer.`,
+		Example:           "  tradepost wan links\n  tradepost wan links lisbon frankfurt --last 72h",
 		Args:              cli.WantArgs("[SITE]", "[SITE]"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 	}
-	cmd.Flags().DurationVar(&period, "last", 24*time.Hour, "time range to show, ending now")
+	cmd.Flags().DurationVar(&period, "last", 24*time.Hour, "time range of the probes, ending now")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, err := c.Client()
+		cl, err := c.Client()
 		if err != nil {
 			return err
 		}
+		if len(args) == 0 && !cmd.Flags().Changed("last") {
+			return printCurrentLinks(cmd.Context(), c, cl)
+		}
 		var sites [2]string
 		copy(sites[:], args)
-		links, err := api.WAN().History(cmd.Context(), sites[0], sites[1], period)
+		links, err := cl.WAN().History(cmd.Context(), sites[0], sites[1], period)
 		if err != nil {
 			return err
 		}
@@ -155,7 +141,34 @@ results for longer.`,
 	return cmd
 }
 
+func printCurrentLinks(ctx context.Context, c *cli.Env, cl *client.Client) error {
+	links, err := cl.WAN().Links(ctx)
+	if err != nil {
+		return err
+	}
+	warnIfPartial(c, links.Partial)
+	simulated, err := cl.SimulatedWAN().Links(ctx)
+	if err != nil && crm.CodeOf(err) != crm.CodeNotFound { // not found: the WAN is real
+		return err
+	}
+	out := struct {
+		cli.Listing[wan.Link]
+		Simulated []api.SimulatedLink `json:"simulated,omitempty"`
+	}{cli.NewListing(links.Items), simulated}
+	return c.Print(out, func(w io.Writer) {
+		showLinks(w, links.Items, c.Now().Location())
+		if len(simulated) > 0 {
+			fmt.Fprintln(w)
+			showSimulatedLinks(w, simulated)
+		}
+	})
+}
+
 func printLinks(c *cli.Env, links []wan.Link) error {
+	return c.Print(cli.NewListing(links), func(w io.Writer) { showLinks(w, links, c.Now().Location()) })
+}
+
+func showLinks(w io.Writer, links []wan.Link, zone *time.Location) {
 	g := cli.NewGrid("probed", "from", "to", "source", "min ms", "p50", "p95", "jitter", "loss", "throughput", "")
 	g.RightAligned, g.NoTruncate = []int{4, 5, 6, 7, 8, 9}, true
 	formatEndpoint := func(location string, node uint32) string {
@@ -172,10 +185,10 @@ func printLinks(c *cli.Env, links []wan.Link) error {
 		if l.Loss < 1 && l.Throughput > 0 {
 			rate = fmt.Sprintf("%.2f Mbit/s", l.Throughput*8/1e6)
 		}
-		probed := l.Probed.In(c.Now().Location()).Format("Jan _2 15:04:05")
+		probed := l.Probed.In(zone).Format("Jan _2 15:04:05")
 		from, to := formatEndpoint(l.From, l.FromNode), formatEndpoint(l.To, l.ToNode)
 		loss := fmt.Sprintf("%.0f %%", 100*l.Loss)
 		g.Add(slices.Concat([]any{probed, from, to, l.Source}, latencies, []any{loss, rate, l.Error})...)
 	}
-	return c.Print(cli.NewListing(links), g.Render)
+	g.Render(w)
 }

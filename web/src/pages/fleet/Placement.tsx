@@ -77,12 +77,18 @@ function PlanComparison({ plan }: { plan: Plan }) {
     ]),
   ];
   const sites = siteRoles.map((s) => [s.name, s.before.join(", ") || "–", s.after.join(", ") || "–"]);
+  const offices = (plan.offices ?? []).map((o) => [
+    o.site ? `${o.city} (${o.site})` : o.city,
+    o.works_offline ? i18n.t("Yes") : i18n.t("No"),
+    o.holds_all ? i18n.t("All data and the CA key") : o.holds?.join(", ") || "–",
+  ]);
   return (
     <SimpleGrid cols={{ base: 1, md: 2 }} style={{ alignItems: "start" }}>
       <PlanMap siteRoles={siteRoles} phase="before" />
       <PlanMap siteRoles={siteRoles} phase="after" />
       <Table data={{ head: [i18n.t("Site"), before, after], body: sites }} />
       <Table data={{ head: [i18n.t("Metric"), before, after], body: metrics }} />
+      <Table data={{ head: [after, i18n.t("Works offline"), i18n.t("Data held")], body: offices }} />
     </SimpleGrid>
   );
 }

@@ -37,7 +37,9 @@ export function parsePlan(text: string): Plan | undefined {
     if (!plan.roles || !plan.sites) return undefined;
     const metrics = [plan.cost, ...plan.roles.flatMap((r) => [r.mean_ms, r.p95_ms, r.within])];
     const hasNames = siteRolesOf(plan).every((s) => typeof s.name === "string" && typeof s.city === "string");
+    const hasOffices = plan.offices?.every((o) => typeof o.city === "string" && Array.isArray(o.holds ?? []));
     return plan.format_version > 0 &&
+      hasOffices &&
       hasNames &&
       metrics.every(
         (metric) => Number.isFinite(metric.after) && (metric.before === null || Number.isFinite(metric.before)),

@@ -13,30 +13,52 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-func placementVerify(c *cli.Env) *cobra.Command {
+// A planStatus is the output of "plan status".
+type planStatus struct {
+	api.RolloutReport
+	Rollouts []api.RolloutProgress `json:"rollouts"` // newest first
+}
+
+func placementStatus(c *cli.Env) *cobra.Command {
 	var detailed bool
 	cmd := &cobra.Command{
-		Use:   "verify",
-		Short: "Check that the cluster matches the applied plan",
-		Long: `Compare the last applied plan with the cluster, and report any drift. For each client
+		Use:   "status",
+		Short: "List rollouts, and check that the cluster matches the last plan",
+		Long: `List the rollouts, newest first, with what blocks the current one.
+
+Compare the last applied plan with the cluster, and report any drift. For each client
 location, show where service discovery routes it, the predicted round-trip time, and the
 time measured by browsers, by the site's node or by "tradepost wan probe --from-here".
 Run this command against a master.`,
-		Example: `  tradepost plan verify
-  tradepost plan verify --detailed-exitcode`,
+		Example: `  tradepost plan status
+  tradepost plan status --detailed-exitcode`,
 		Args: cli.WantArgs(),
 	}
 	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with 2 if the cluster has drifted from the plan or latency is worse than predicted")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		api, err := c.Client()
+		cl, err := c.Client()
 		if err != nil {
 			return err
 		}
-		r, err := api.Placement().Verify(cmd.Context())
+		p, err := cl.Placement().Status(cmd.Context(), crm.Consistency{})
 		if err != nil {
 			return err
 		}
-		if err := c.Print(cli.NewDetail(r), func(w io.Writer) { showVerifyReport(w, r, c.Now()) }); err != nil || !detailed || r.OK() {
+		s := planStatus{api.RolloutReport{RolloutProgress: p.RolloutProgress}, []api.RolloutProgress{}}
+		if p.Plan == nil {
+			return c.Print(cli.NewDetail(s), func(w io.Writer) { fmt.Fprintln(w, "No plan has been applied.") })
+		}
+		s.Rollouts = append([]api.RolloutProgress{p.RolloutProgress}, p.History...)
+		if s.RolloutReport, err = cl.Placement().Verify(cmd.Context()); err != nil {
+			showRollouts(c.Stderr, s.Rollouts, c.Now().Location()) // known at a branch and without a quorum too
+			return err
+		}
+		err = c.Print(cli.NewDetail(s), func(w io.Writer) {
+			showRollouts(w, s.Rollouts, c.Now().Location())
+			fmt.Fprintln(w)
+			showVerifyReport(w, s.RolloutReport, c.Now())
+		})
+		if err != nil || !detailed || s.OK() {
 			return err
 		}
 		return &crm.Error{Code: cli.CodeNeedsReview}
@@ -73,30 +95,6 @@ func showVerifyReport(w io.Writer, r api.RolloutReport, now time.Time) {
 	}
 	if slices.ContainsFunc(r.Routes, func(route api.RolloutRoute) bool { return route.Finding == api.Unmeasured }) {
 		fmt.Fprintln(w, "A location is measured when its users open the app, or when you run `tradepost wan probe --from-here` there.")
-	}
-}
-
-func placementHistory(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:     "history",
-		Short:   "List rollouts, newest first",
-		Example: `  tradepost plan history`,
-		Args:    cli.WantArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			cl, err := c.Client()
-			if err != nil {
-				return err
-			}
-			p, err := cl.Placement().Status(cmd.Context(), crm.Consistency{})
-			if err != nil {
-				return err
-			}
-			if p.Plan == nil {
-				return c.Print(cli.NewListing(p.History), func(w io.Writer) { fmt.Fprintln(w, "No plan has been applied.") })
-			}
-			rollouts := append([]api.RolloutProgress{p.RolloutProgress}, p.History...)
-			return c.Print(cli.NewListing(rollouts), func(w io.Writer) { showRollouts(w, rollouts, c.Now().Location()) })
-		},
 	}
 }
 

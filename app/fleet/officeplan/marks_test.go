@@ -1,0 +1,111 @@
+package officeplan
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
+)
+
+// fiveOffices returns a list in which the old strings are replaced by the new.
+func fiveOffices(oldnew ...string) string {
+	const rows = "London,70\nLeeds,6\nNairobi,30\nKampala,4\nSingapore,22\n"
+	return "city,people,unreliable,nat,masters,head office,cloud,url\n" + strings.NewReplacer(oldnew...).Replace(rows)
+}
+
+const twoClouds = "22\nFrankfurt,0,,,,,yes\nSingapore,,,,,,yes"
+
+func TestMake_RespectsMarks(t *testing.T) {
+	const all = "all data and the CA key;"
+	for want, text := range map[string]string{
+		"London yes " + all + "Leeds no no customers;Nairobi yes customers of Kampala, Nairobi;": fiveOffices(),
+
+		"Nairobi yes customers of Nairobi;Kampala yes customers of Kampala;": fiveOffices(",4", ",4,yes"),
+		"Nairobi yes customers of Nairobi;":                                  fiveOffices(",30", ",30,,yes"),
+		"Singapore yes " + all:                                               fiveOffices(",22", ",22,,,,yes"),
+		"Nairobi yes " + all:                                                 fiveOffices(",30", ",30,,,yes"),
+		"London no " + all:                                                   fiveOffices("22", twoClouds),
+		"London yes customers of London;":                                    fiveOffices("70", "70,yes", "22", twoClouds),
+		"Singapore yes customers of Singapore;":                              fiveOffices("22", "22,yes"+twoClouds[2:]),
+		"Kampala yes " + all:                                                 "city,people,unreliable\nKampala,4,yes",
+
+		"no location can host the masters: the head office, London": fiveOffices("70", "70,,yes"),
+		`line 5: unreliable is "often"`:                             fiveOffices(",4", ",4,often"),
+		"line 5: masters cannot be behind NAT":                      fiveOffices(",4", ",4,yes,,yes"),
+		"line 5: line 2 is the head office already":                 fiveOffices("70", "70,,,,yes", ",4", ",4,,,,yes"),
+		`line 5: people is "4" in a cloud region`:                   fiveOffices(",4", ",4,,,,,yes"),
+		"line 6: line 5 is in Kampala too":                          fiveOffices(",4", ",4\nKampala,2,yes"),
+		"use https":                                                 fiveOffices(",4", ",4,,,,,,http://k.example.com"),
+		"is listed twice":                                           fiveOffices(",4", ",4,,,,,,https://k.lan https://K.lan/"),
+		`line 1: unknown column "unrelaible"`:                       "city,people,unrelaible\nKampala,4,yes",
+		`line 2: "unreliable" is in an unknown column`:              "city,people,link\nKampala,4,unreliable",
+	} {
+		var p *Plan
+		list, err := Read([]byte(text), "EUR")
+		if err == nil {
+			p, err = Make(t.Context(), list, Defaults())
+		}
+		got := fmt.Sprint(err)
+		if err == nil {
+			for _, o := range p.Offices {
+				got += fmt.Sprintf("%s %s %s;", o.Name, o.OfflineText(), o.DataText())
+			}
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
+
+// clusterOf returns a cluster with masters in the given cities, of which the first is the head office, and replicas.
+func clusterOf(masters, replicas string) planfile.Cluster {
+	c := planfile.Cluster{ID: "c", Leader: 1, Offices: map[string]planfile.Office{}}
+	for i, city := range strings.Fields(masters + " " + replicas) {
+		site, isMaster := strings.ToLower(city), i < len(strings.Fields(masters))
+		office := planfile.Office{City: city, Territories: []string{site}, Home: site}
+		if i == 0 {
+			site, office = "hq", planfile.Office{City: city}
+		}
+		c.Offices[site] = office
+		c.Nodes = append(c.Nodes, planfile.Node{Node: crm.NodeID(i + 1), Site: site, City: city, Master: isMaster, Voter: isMaster,
+			Roles: []string{"application", "platform"}})
+	}
+	return c
+}
+
+func TestBind_OutcomesAndConsent(t *testing.T) {
+	marked := fiveOffices(",4", ",4,yes")
+	fresh, allReplicas := clusterOf("London", ""), clusterOf("London", "Leeds Nairobi Kampala Singapore")
+	for _, tc := range []struct {
+		list                 string
+		cluster              planfile.Cluster
+		remove, want, needed string
+	}{
+		{marked, fresh, "", "kampala yes customers of kampala; no no customers;hq yes all data", "{[] []}"},
+		{marked, allReplicas, "", "kampala yes customers of kampala;leeds yes customers of leeds;", "{[] []}"},
+		{marked, allReplicas, "leeds", "leeds no no customers", "{[leeds] []}"},
+		{marked, clusterOf("London Nairobi Kampala", ""), "", "kampala yes customers of kampala;", "{[] []}"},
+		{fiveOffices(), allReplicas, "", "nairobi yes customers of nairobi;", "{[] []}"},
+		{fiveOffices(), fresh, "", "nairobi yes customers of kampala, nairobi;", "{[] []}"},
+		{fiveOffices("22", twoClouds), fresh, "", "hq no all data", "{[hq] []}"},
+		{fiveOffices("70", "70,yes", "22", twoClouds), fresh, "", "london yes customers of london;", "{[hq] []}"},
+		{fiveOffices("70", "70,,,yes", "30", "30,,,yes"), allReplicas, "", "nairobi yes all data", "{[] [nairobi]}"},
+		{marked, clusterOf("Leeds", ""), "", "london yes all data", "{[hq] [london]}"},
+	} {
+		bound, err := mustPlan(t, tc.list, Defaults()).Bind(t.Context(), tc.cluster, []string{tc.remove}, time.Time{})
+		if err != nil {
+			t.Errorf("%s: %v", tc.want, err)
+			continue
+		}
+		got, needed := "", bound.Move.MissingConsent(tc.cluster, planfile.Consent{})
+		for _, o := range bound.Offices {
+			got += fmt.Sprintf("%s %s %s;", o.Site, o.OfflineText(), o.DataText())
+		}
+		if !strings.Contains(got, tc.want) || fmt.Sprint(needed) != tc.needed {
+			t.Errorf("got %s with consent for %v, want %s with %s", got, needed, tc.want, tc.needed)
+		}
+	}
+}
