@@ -28,7 +28,7 @@ func Seed(ctx context.Context, s config.Settings, env config.Env) error {
 	}
 	ca, cert, err := datadir.LoadCredentials(s, id, env)
 	if err != nil {
-		return err
+		return nil // Open rebuilds or reports the file
 	}
 	err = master.Seed(ctx, master.Config{Dir: s.Dir, Node: cert, CA: ca, Dial: env.Dial, Now: env.Now, Logger: env.Logger}, id.RaftPeers)
 	if err == nil || ctx.Err() != nil || crm.CodeOf(err) == raftnode.CodeQuarantined {

@@ -61,6 +61,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/server/nodecert"
 	"github.com/tradepost-crm/tradepost/server/secondcopy"
@@ -132,6 +133,7 @@ type Node struct {
 	plugins            *plugin.Host
 	http               *httpapi.Server
 	httpLoop           *stoppableLoop
+	rebuiltFiles       []string // see integrity.Rebuild
 	listener           *webcert.Listener
 }
 
@@ -162,6 +164,7 @@ func openInheriting(s config.Settings, env config.Env, from inherited) (*Node, e
 	}
 	n.fleetSync.refreshes = make(chan chan struct{})
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
+	n.rebuiltFiles = integrity.Rebuild(s, id, n.env)
 	if err := (clockKeeper{n}).open(); err != nil {
 		return nil, err
 	}
@@ -394,6 +397,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	}
 	loops = append(loops, n.renewer.Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run, n.blobs.Run)
 	loops = append(loops, n.scrubbers()...)
+	loops = append(loops, func(ctx context.Context) error { return reportRebuiltFiles(ctx, n) })
 	loops = append(loops, clockKeeper{n}.Run)
 	if n.replica != nil {
 		loops = append(loops, n.sealedKeys.Run, n.keySync.RunDiskKeys)
@@ -550,7 +554,8 @@ func (n *Node) purgeOutsideStore(ctx context.Context) error {
 		}
 	}
 	if n.portal != nil && n.backend().Ready() == nil {
-		if err := n.portal.RevokeFormerCustomers(ctx); err != nil {
+		damagedSessions := n.settings.DataPath(datadir.PortalDir, "sessions.json"+integrity.DamagedSuffix)
+		if err := errors.Join(n.portal.RevokeFormerCustomers(ctx), datadir.RemoveIfExists(damagedSessions)); err != nil {
 			return err
 		}
 	}

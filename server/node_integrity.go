@@ -3,9 +3,12 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -49,4 +52,17 @@ func (n *Node) scrubbers() (loops []func(context.Context) error) {
 	return append(loops,
 		scrub.Database("journal", n.replica.ScrubJournal, journalStats),
 		scrub.Database("base", n.replica.ScrubBase, baseStats))
+}
+
+// reportRebuiltFiles raises an alert for each rebuilt file, once the node can commit it.
+func reportRebuiltFiles(ctx context.Context, n *Node) error {
+	for _, message := range n.rebuiltFiles {
+		for n.app.Ready() != nil {
+			if !concurrency.Sleep(ctx, 250*time.Millisecond) {
+				return nil
+			}
+		}
+		n.app.RaiseAlert(integrity.CodeFileRebuilt, fmt.Sprintf("at node %d (%s), %s", n.id.Node, n.id.Site, message))
+	}
+	return nil
 }

@@ -34,7 +34,7 @@ func OpenVersions(path string) (*Versions, error) {
 	v := &Versions{path: path, byRecord: map[string]version{}}
 	b, err := os.ReadFile(path)
 	if err == nil {
-		err = json.Unmarshal(b, &v.byRecord)
+		err = json.Unmarshal(b, new(v.byRecord)) // fills the map, but null cannot replace it
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read %s: %w; delete the file to have it recreated", path, err)

@@ -40,14 +40,15 @@ type CustomerKeys struct {
 
 func (c *CustomerKeys) path(id string) string { return filepath.Join(c.Dir, id+".json") }
 
-// Get returns a customer's key, or an empty key if there is none.
+// Get returns a customer's key, or an empty key if there is none. A damaged file counts as none, so that
+// it admits nobody, and a new invitation can replace it.
 func (c *CustomerKeys) Get(id string) (k CustomerKey, err error) {
 	data, err := readSecret(c.path(id))
 	if errors.Is(err, fs.ErrNotExist) {
 		return k, nil
 	}
-	if err == nil {
-		err = json.Unmarshal(data, &k)
+	if err == nil && json.Unmarshal(data, &k) != nil {
+		return CustomerKey{}, nil
 	}
 	if err != nil {
 		return k, fmt.Errorf("read key of customer %s: %w", id, err)

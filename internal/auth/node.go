@@ -117,6 +117,27 @@ func readNodeCert(dir string) (*NodeCert, error) {
 	return n, nil
 }
 
+// RecreateNodeCert writes a new node.crt for the node.key in dir.
+func (ca *CA) RecreateNodeCert(dir string, id Identity, now time.Time) error {
+	data, err := readSecret(filepath.Join(dir, nodeKeyFile))
+	if err != nil {
+		return err
+	}
+	key, err := parseKeyPEM(data)
+	if err != nil {
+		return err
+	}
+	csr, err := NewCSR(key)
+	if err != nil {
+		return err
+	}
+	der, err := ca.Sign(csr, id, now, NodeCertTTL)
+	if err != nil {
+		return err
+	}
+	return replaceFile(filepath.Join(dir, nodeCertFile), certPEM(&x509.Certificate{Raw: der}), publicMode)
+}
+
 func nodeFileError(path string, err error) error {
 	switch {
 	case CodeOf(err) == CodeFileExposed:

@@ -76,7 +76,6 @@ func LoadSessions(dir string, idle, maxAge time.Duration) (*Sessions, error) {
 	if err != nil && CodeOf(err) != CodeFileExposed {
 		err = wrapError(CodeSessionsFileInvalid, err, "%s is not usable: delete it; users will have to sign in again", s.path)
 	}
-	s.bySecretHash = file.Sessions
 	return s, err
 }
 

@@ -30,7 +30,7 @@ func LoadUsageLog(dir string) (*UsageLog, error) {
 		return u, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(data, &u.lastUsed)
+		err = json.Unmarshal(data, new(u.lastUsed)) // fills the map, but null cannot replace it
 	}
 	if err != nil {
 		return nil, wrapError(CodeTokensFileInvalid, err, "%s is not usable: remove it; "+

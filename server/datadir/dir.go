@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
@@ -169,7 +170,7 @@ func ReadIdentity(dir string) (Identity, error) {
 		err = id.validate()
 	}
 	if err != nil {
-		message := fmt.Sprintf("the file is corrupt (%v); restore it from your saved copy", err)
+		message := fmt.Sprintf("the file is corrupt (%v); restore it from your saved copy; otherwise %s", err, crm.ReplaceNodeAdvice)
 		return Identity{}, &crm.Error{Code: crm.CodeCorrupt, Op: op, Item: path, Message: message}
 	}
 	return id, nil
@@ -199,14 +200,17 @@ func (id Identity) CheckCertificate(cert auth.Identity) error {
 	return &crm.Error{Code: crm.CodeInvalid, Op: "open node", Item: "node.crt", Message: message}
 }
 
-// NewAdminToken creates a node's first bearer token and writes it to admin.token for the local CLI.
+// NewAdminToken creates or replaces the operator's bearer token, and writes it to admin.token for the local CLI.
 func NewAdminToken(dir string, env config.Env) (string, error) {
 	token, err := auth.NewBearer(env.Rand)
 	if err != nil {
 		return "", err
 	}
-	tokens, err := auth.LoadTokens(dir)
+	tokens, err := auth.LoadTokens(fscrypt.DataPath(dir))
 	if err != nil {
+		return "", err
+	}
+	if err := tokens.Remove("admin"); err != nil && auth.CodeOf(err) != auth.CodeTokenInvalid {
 		return "", err
 	}
 	if err := tokens.Add("admin", "admin", token, env.Now()); err != nil {

@@ -21,7 +21,7 @@ import (
 // the files that it needs to connect to the masters and the admin token stay unencrypted.
 var encryptedPatterns = []string{"journal.db*", "base.db*", datadir.BlobsDir, replica.CopiesFile + "*", "lost-*",
 	"*.scrub", "audit", "audit.damaged-*", "jobs", "lease.json", "plugins.json", "sessions.json", "tokens.json",
-	"uses.json"}
+	"uses.json", "*.json.damaged*"}
 
 // Enable creates the encrypted directory of the replica in s.Dir and moves any existing
 // customer data into it. The replica must be stopped, and a master must be reachable. It is safe to

@@ -39,6 +39,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/webcert"
 )
 
@@ -159,6 +160,7 @@ func (h *Host) load() (err error) {
 	if err := errors.Join(os.RemoveAll(s.Path("tmp")), datadir.MakeDir(s.Path("tmp"))); err != nil {
 		return err
 	}
+	integrity.RebuildHost(*s, h.env)
 	if datadir.Missing(s.Path("admin.token")) { // deleting the file also revokes the token
 		if err = datadir.RemoveIfExists(s.Path("tokens.json")); err == nil {
 			_, err = datadir.NewAdminToken(s.Dir, h.env)
