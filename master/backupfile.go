@@ -47,7 +47,7 @@ func (b BackupInfo) entry() (fsm.BackupEntry, error) {
 	e := fsm.BackupEntry{Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, TakenMillis: b.CreatedAt.UnixMilli(), Size: uint64(b.Size)}
 	sum, err := hex.DecodeString(b.SHA256)
 	if err != nil || len(sum) != len(e.Sum) || b.Rev == 0 || b.Rev >= crm.Pending || b.Size <= 0 || e.TakenMillis < 0 || e.TakenMillis > fsm.MaxMillis {
-		const message = "invalid backup description; use the output of `tradepost operator snapshot inspect`"
+		const message = "invalid backup description; use the output of `tradepost backup verify`"
 		return e, &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Message: message}
 	}
 	copy(e.Sum[:], sum)

@@ -96,7 +96,8 @@ func TestDamagedTokens_FailClosedAndAreReported(t *testing.T) {
 		if datadir.Missing(hq.Settings.Path(name + integrity.DamagedSuffix)) {
 			t.Errorf("%s was not set aside", name)
 		}
-		hq.AwaitCount(t, "review", `code == "file_rebuilt"`, i+1)
+		hq.AwaitRecords(t, "review", i+1)
+		hq.WantCount(t, "review", `code == "file_rebuilt"`, i+1)
 		user = hq.Client
 	}
 }

@@ -61,7 +61,7 @@ func (n *Node) backupProblem() *api.NodeProblem {
 	}
 	return &api.NodeProblem{Code: backup.CodeTarget,
 		Message: "Recent revocations, erasures or keys cannot be stored in the backup target, so a restore could lose them",
-		Remedy:  "Run `tradepost backup schedule` to see the cause. The master retries every few seconds."}
+		Remedy:  "Run `tradepost backup list` to see the cause. The master retries every few seconds."}
 }
 
 // runBackups takes the scheduled backups. A hosted node is often opened just for that, so it must not miss the first
@@ -199,7 +199,7 @@ func checkBackupSpace(dir string, databaseBytes int64) error {
 		return err
 	}
 	message := fmt.Sprintf("a backup needs %d MiB of free space on the master's disk; "+
-		"free up space, and until then run `tradepost operator snapshot save` on another machine",
+		"free up space, and until then run `tradepost backup run FILE` on another machine",
 		requiredBytes>>20)
 	return &crm.Error{Code: crm.CodeDiskFull, Op: "back up", Item: dir, Message: message}
 }

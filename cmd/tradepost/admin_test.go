@@ -40,17 +40,17 @@ func TestAdminCommands(t *testing.T) {
 	t.Run("backup", func(t *testing.T) {
 		identity := tempFile(t, "backup.key", key.String())
 		name := regexp.MustCompile(`tp-\S+`).FindString(mustRun(t, d, "backup", "run")) // the schedule may add another
-		wantOutput(t, d, "last drill never", "backup", "schedule")
+		wantOutput(t, d, "last drill never", "backup", "list")
 		wantOutput(t, d, "checksum only", "backup", "verify", name, "--from", target)
 		wantFailure(t, d, "contains the recovery key", "backup", "drill", name, "--from", target)
 		wantOutput(t, d, " iberia 1 ", "backup", "drill", name, "--from", target, "--recovery-key", identity)
 		wantOutput(t, d, "passed "+name, "backup", "list", "--from", target)
-		wantOutput(t, d, "passed with backup "+name, "backup", "schedule")
+		wantOutput(t, d, "passed with backup "+name, "backup", "list")
 	})
 	t.Run("snapshot", func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "snapshot.db")
-		saved := collapseSpaces(mustRun(t, d, "operator", "snapshot", "save", file))
-		wantOutput(t, d, saved+" announced yes", "operator", "snapshot", "announce", file)
+		saved := collapseSpaces(mustRun(t, d, "backup", "run", file))
+		wantOutput(t, d, saved+" announced yes", "backup", "verify", "--announce", file)
 	})
 	t.Run("wan", func(t *testing.T) {
 		wantOutput(t, d, "between 2 locations", "wan", "import", tempCSV(t, "from,to,rtt_ms\nfaro,porto,12\n"))

@@ -364,7 +364,7 @@ groups:
         annotations:
           summary: "Two scheduled backups to {{ $labels.target }} were missed"
           impact: "Losing the masters would lose more data than planned."
-          description: "Run `tradepost backup schedule` to see the last error. Check free space, credentials and connectivity to the target. Fix the cause, then run `tradepost backup run`."
+          description: "Run `tradepost backup list` to see the last error. Check free space, credentials and connectivity to the target. Fix the cause, then run `tradepost backup run`."
       - alert: DrillOld
         expr: time() - max by (target) (tradepost_backup_drill_last_success_timestamp_seconds or last_over_time(tradepost_backup_drill_last_success_timestamp_seconds[7d]) and on (instance) up{job="tradepost"} == 0) > 35 * 86400
         for: 1h

@@ -524,7 +524,7 @@ groups:
         for: 15m
         labels: {severity: page}
         annotations:
-          description: Run `tradepost backup schedule` to see the last error. Check free space, credentials and connectivity to the target. Fix the cause, then run `tradepost backup run`.
+          description: Run `tradepost backup list` to see the last error. Check free space, credentials and connectivity to the target. Fix the cause, then run `tradepost backup run`.
           impact: Losing the masters would lose more data than planned.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#backupmissed
           summary: Two scheduled backups to {{ $labels.target }} were missed

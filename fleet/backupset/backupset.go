@@ -70,6 +70,8 @@ type Schedule struct {
 	Next         time.Time `json:"next"` // when this master takes the next backup, unless another does first
 	Drill        Drill     `json:"drill,omitzero"`
 	Failure      *Failure  `json:"failure,omitempty"` // this master's last failed attempt, unless a backup was taken since
+
+	Items []Manifest `json:"items,omitempty"` // the backups that Backups counts, newest first
 }
 
 // A Failure is a failed backup attempt.

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -29,6 +30,11 @@ const nameTimeLayout = "20060102T150405.000Z"
 func backupName(cluster string, at time.Time, node crm.NodeID) string {
 	return fmt.Sprintf("%s_%s_n%d", cluster, at.UTC().Format(nameTimeLayout), node)
 }
+
+// IsName reports whether s has the form of a backup's name.
+func IsName(s string) bool { return namePattern.MatchString(s) }
+
+var namePattern = regexp.MustCompile(`^[^/]+_[0-9T.]+Z_n[0-9]+$`)
 
 // An Inventory lists the contents of a target.
 type Inventory struct {

@@ -143,6 +143,7 @@ func (s *Scheduler) Schedule(ctx context.Context) (backupset.Schedule, error) {
 	}
 	if backups := inv.forCluster(s.cfg.Cluster, timeline, now); len(backups) > 0 {
 		out.Backups, out.Last, out.Oldest = len(backups), backups[0], backups[len(backups)-1].CreatedAt
+		out.Items = backups
 		// After a restore, or with a new recovery key, a backup is due immediately.
 		isCurrent := out.Last.Timeline == timeline && out.Last.Rev >= s.cfg.RequiredRev()
 		if key := s.cfg.Keys.RecoveryKey(); isCurrent && (key == "" || slices.Contains(out.Last.Recipients, key)) {

@@ -241,7 +241,7 @@ func withScheduler[T any](b *Backups, method func(*backup.Scheduler, context.Con
 		if b.Scheduler == nil {
 			return zero, &crm.Error{Code: crm.CodeNotFound, Op: "back up", Item: "backup.target",
 				Message: "scheduled backups are not configured on this master; " +
-					"set a target and recipients in its settings (see `tradepost backup schedule --help`) and restart it"}
+					"set backup.target in its tradepost.yaml and reload it, or save a file with `tradepost backup run FILE`"}
 		}
 		return method(b.Scheduler, ctx)
 	}

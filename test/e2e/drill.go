@@ -123,10 +123,10 @@ func (d *Drill) SaveBackup(ctx context.Context) error {
 		return err
 	}
 	followers = slices.DeleteFunc(followers, (*Target).hasExited)
-	if _, err := followers[0].run(ctx, "operator snapshot", adminArgs(followers[0].Process, "save", d.BackupPath, "--announce")...); err != nil {
+	if _, err := followers[0].run(ctx, "backup", adminArgs(followers[0].Process, "run", d.BackupPath, "--announce")...); err != nil {
 		return err
 	}
-	if _, err := followers[0].run(ctx, "operator snapshot inspect", d.BackupPath); err != nil {
+	if _, err := followers[0].run(ctx, "backup verify", d.BackupPath); err != nil {
 		return err
 	}
 	return copyFiles(d.Masters[0].Dir, d.keysDir, slices.Concat(identityFiles, keyFiles))
@@ -163,7 +163,7 @@ func (d *Drill) Restore(ctx context.Context) error {
 	if err := copyFiles(d.keysDir, m.Dir, slices.Concat(identityFiles, keyFiles)); err != nil {
 		return err
 	}
-	if _, err := m.run(ctx, "operator snapshot", slices.Concat([]string{"restore", d.BackupPath, "--yes"}, m.args)...); err != nil {
+	if _, err := m.run(ctx, "backup", slices.Concat([]string{"restore", d.BackupPath, "--yes"}, m.args)...); err != nil {
 		return err
 	}
 	d.Masters, d.Cluster.Masters = d.Masters[:1], d.Cluster.Masters[:1]

@@ -50,7 +50,7 @@ func TestEncryptedFields_NoPlaintextOnDisk(t *testing.T) {
 
 	last := c.awaitConverged(ctx, t)
 	backup := filepath.Join(dir, "backup.db")
-	_, err := c.Masters[1].run(ctx, "operator snapshot", adminArgs(c.Masters[1], "save", backup, "--announce")...)
+	_, err := c.Masters[1].run(ctx, "backup", adminArgs(c.Masters[1], "run", backup, "--announce")...)
 	must(t, err)
 	earlierKeys, err := datadir.ReadKeyring(c.Masters[0].Dir)
 	must(t, err)
@@ -109,7 +109,7 @@ func TestEncryptedFields_Restore(t *testing.T) {
 	w.work(lisbon)
 	c.awaitConverged(ctx, t)
 	backup := filepath.Join(saved, "backup.db")
-	_, err := hq.run(ctx, "operator snapshot", adminArgs(hq, "save", backup, "--announce")...)
+	_, err := hq.run(ctx, "backup", adminArgs(hq, "run", backup, "--announce")...)
 	must(t, err)
 	must(t, copyFiles(hq.Dir, saved, slices.Concat(identityFiles, keyFiles)))
 	w.work(lisbon)
@@ -118,7 +118,7 @@ func TestEncryptedFields_Restore(t *testing.T) {
 	w.work(lisbon)
 
 	restore := slices.Concat([]string{backup, "--yes"}, hq.args)
-	_, err = hq.run(ctx, "operator snapshot restore", restore...)
+	_, err = hq.run(ctx, "backup restore", restore...)
 	if err == nil || !strings.Contains(err.Error(), "(encrypted values: 48)") || !strings.Contains(err.Error(), "[backup_keys_missing]") {
 		t.Fatalf("restore without keys: got %v, want backup_keys_missing for 48 values", err)
 	}
@@ -132,7 +132,7 @@ func TestEncryptedFields_Restore(t *testing.T) {
 	}
 
 	must(t, copyFiles(saved, hq.Dir, keyFiles))
-	_, err = hq.run(ctx, "operator snapshot restore", restore...)
+	_, err = hq.run(ctx, "backup restore", restore...)
 	must(t, errors.Join(err, hq.Start(), hq.AwaitReady(ctx)))
 	for p, people := range map[*Process][]person{hq: w.people, lisbon: w.people[atHeadOffice:]} {
 		conn, err := p.Client()

@@ -259,7 +259,7 @@ func testRestoreFiles(t *testing.T, storeSettings func(prefix string) string) {
 	s.awaitUploaded(branch)
 	erased.awaitUploaded(branch)
 	m.cli("backup", "run")
-	m.cli("operator", "snapshot", "save", snapshot)
+	m.cli("backup", "run", snapshot)
 	must(t, copyFiles(m.Dir, safe, keyFiles))
 	_, err = m.run(ctx, "backup drill", "--from", target, "--recovery-key", keyFile)
 	must(t, err)
@@ -277,7 +277,7 @@ func testRestoreFiles(t *testing.T, storeSettings func(prefix string) string) {
 		must(t, os.WriteFile(filepath.Join(m.Dir, datadir.ErasedFile), erasures, 0o600))
 		args := []string{"backup", "restore", "--yes", "--from", target, "--recovery-key", keyFile}
 		if kind == "snapshot" {
-			args = []string{"operator", "snapshot", "restore", "--yes", snapshot}
+			args = []string{"backup", "restore", "--yes", snapshot}
 			must(t, errors.Join(datadir.CopyIdentity(safe, m.Dir), copyFiles(safe, m.Dir, keyFiles)))
 		}
 		_, err = m.run(ctx, "", slices.Concat(args, m.args)...)
@@ -348,7 +348,7 @@ func TestFiles_DiskUsage(t *testing.T) {
 	s, m, branch := newFileSet(t, c), &cliNode{c.Masters[0], t}, c.Replicas[0]
 	measure := func(when string) (disk, snapshot int64) {
 		path := filepath.Join(t.TempDir(), "snapshot.db")
-		m.cli("operator", "snapshot", "save", path)
+		m.cli("backup", "run", path)
 		b, err := master.ReadBackup(path)
 		must(t, errors.Join(err, os.Remove(path)))
 		disk = sizeOf(t, m.Dir)

@@ -225,7 +225,7 @@ func TestMirror_RecoversFromLossAndRestores(t *testing.T) {
 	m.cli("export", "mirror", "set", m.pg.URL())
 	m.sync()
 	backup := filepath.Join(t.TempDir(), "backup.db")
-	m.cli("operator", "snapshot", "save", backup)
+	m.cli("backup", "run", backup)
 	must(t, m.pg.Run("pg_dump", "-Fc", "-f", "dump", m.pg.URL()))
 
 	must(t, m.pg.Crash())
@@ -253,7 +253,7 @@ func TestMirror_RecoversFromLossAndRestores(t *testing.T) {
 	m.wantEqual(m.api, "account")
 
 	must(t, m.Stop())
-	_, err = m.run(t.Context(), "operator snapshot restore", append([]string{backup, "--yes", "--discard-newer-records"}, m.args...)...)
+	_, err = m.run(t.Context(), "backup restore", append([]string{backup, "--yes", "--discard-newer-records"}, m.args...)...)
 	must(t, err)
 	must(t, m.Start())
 	m.awaitError("was restored")

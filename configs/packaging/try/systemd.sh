@@ -52,7 +52,7 @@ echo "== edits and backups work inside the sandbox"
 tp record create account name=Acme
 tp backup run
 tradepost backup drill --recovery-key /recovery.key
-tp backup schedule | grep 'passed with backup'
+tp backup list | grep 'passed with backup'
 
 echo "== an upgrade keeps the process and configuration; the node restarts itself and still notifies the watchdog"
 pid=$(unit MainPID)

@@ -23,46 +23,19 @@ import (
 func backupCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "backup",
-		Short: "Manage encrypted backups in a directory or S3 bucket",
+		Short: "Create, verify and restore backups",
 		Long: `Manage backups. A backup contains the records, files, audit logs, field encryption keys and
 a master's node identity. It is encrypted for the recovery key that "tradepost init" printed,
 and stored in a backup target: a directory or an S3-compatible bucket.
 
-The schedule, run and import commands contact the master at --addr. The others access
-the target directly, so they work even if every master is lost. See docs/operations/backup.md.`,
-	}, backupSchedule(c), backupRun(c), backupList(c), backupVerify(c), backupDrill(c), backupRestore(c), backupImport(c))
-}
-
-func backupSchedule(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:   "schedule",
-		Short: "Show a master's backup schedule and status",
-		Long: `Show the backup schedule of the master at --addr, with the last and next backup, the last
-drill (test restore) and the last error. The schedule is set in the master's config file:
+Set the target and the schedule in each master's tradepost.yaml, and reload the master:
 
   backup:
     target: /var/backups/tradepost   # or s3://bucket/prefix?endpoint=https://host
     every: 6h
-    keep: {last: 4, daily: 7, weekly: 4, monthly: 0}
 
-To change it, edit that file and run "tradepost node restart NODE".`,
-		Example: `  tradepost backup schedule`,
-		Args:    cli.WantArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := c.Client()
-			if err != nil {
-				return err
-			}
-			s, err := api.Backups().Schedule(cmd.Context())
-			if err != nil {
-				return err
-			}
-			return c.Print(cli.NewDetail(s), func(w io.Writer) {
-				backupScheduleGrid(s).Render(w)
-				fmt.Fprintln(w, "\nTo change the schedule, edit `backup:` in this master's config file and run `tradepost node restart NODE`.")
-			})
-		},
-	}
+Only run and import need a running master. See docs/operations/backup.md.`,
+	}, backupRun(c), backupList(c), backupVerify(c), backupDrill(c), backupRestore(c), backupImport(c))
 }
 
 func backupScheduleGrid(s backupset.Schedule) *cli.Grid {
@@ -92,19 +65,27 @@ func backupScheduleGrid(s backupset.Schedule) *cli.Grid {
 }
 
 func backupRun(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:   "run",
+	var announce bool
+	cmd := &cobra.Command{
+		Use:   "run [FILE]",
 		Short: "Create a backup now",
 		Long: `Run the scheduled backup of the master at --addr now, and wait for it to finish. The
 master takes a snapshot, verifies and encrypts it, writes it to the target and reads it
 back. It then announces the backup, which lets replicas discard their copies of the edits
-that it contains, and deletes expired backups.`,
-		Example: `  tradepost backup run`,
-		Args:    cli.WantArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+that it contains, and deletes expired backups.
+
+With FILE, download the snapshot to a new local file instead, which needs no target. The
+file has the records and attachments. It is not encrypted, and has no keys or node identity.`,
+		Example: `  tradepost backup run
+  tradepost backup run before-upgrade.db`,
+		Args: cli.WantArgs("[FILE]"),
+		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
 				return err
+			}
+			if len(args) == 1 {
+				return saveSnapshot(cmd.Context(), c, api, args[0], announce)
 			}
 			result, err := withoutTimeout(api).Backups().Run(cmd.Context())
 			if err != nil {
@@ -121,6 +102,8 @@ that it contains, and deletes expired backups.`,
 			return c.Print(cli.NewDetail(result), g.Render)
 		},
 	}
+	cmd.Flags().BoolVar(&announce, "announce", false, announceHelp)
+	return cmd
 }
 
 func manifestGrid(m backupset.Manifest) *cli.Grid {
@@ -136,8 +119,8 @@ func manifestGrid(m backupset.Manifest) *cli.Grid {
 
 // backupFlags locate the backup target and the key that decrypts its backups.
 type backupFlags struct {
-	config, from, credentialsFile string
-	identityFile, scratchDir      string
+	config, dir, from, credentialsFile string
+	identityFile, scratchDir           string
 }
 
 func (bf *backupFlags) register(cmd *cobra.Command) {
@@ -145,9 +128,9 @@ func (bf *backupFlags) register(cmd *cobra.Command) {
 	if f.Lookup("config") == nil {
 		f.StringVar(&bf.config, "config", "", "config file of a master (default: $TRADEPOST_CONFIG)")
 	}
-	f.StringVar(&bf.from, "from", "", "backup target: a directory or s3://bucket/prefix?endpoint=URL&region=NAME (default: backup.target in --config)")
+	f.StringVar(&bf.from, "from", "", "backup target: a directory or s3://bucket/prefix?endpoint=URL&region=NAME (default: the local node's backup.target)")
 	f.StringVar(&bf.credentialsFile, "credentials-file", "", "S3 credentials file in the format of ~/.aws/credentials "+
-		"(default: backup.credentials_file in --config, or the AWS_* variables)")
+		"(default: backup.credentials_file, or the AWS_* variables)")
 }
 
 const (
@@ -160,15 +143,13 @@ const (
 var allNetworks = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
 func openBackupTarget(ctx context.Context, c *cli.Env, bf *backupFlags) (t *backup.Target, inv backup.Inventory, err error) {
-	s := config.Default()
-	if path, _ := c.LookupEnv("TRADEPOST_CONFIG"); cmp.Or(bf.config, path) != "" {
-		if err := s.LoadFile(cmp.Or(bf.config, path)); err != nil {
-			return nil, inv, err
-		}
+	s, err := c.NodeSettings(bf.config, bf.dir)
+	if err != nil {
+		return nil, inv, err
 	}
 	targetSettings := backup.Settings{Target: cmp.Or(bf.from, s.Backup.Target), CredentialsFile: cmp.Or(bf.credentialsFile, s.Backup.CredentialsFile)}
 	if targetSettings.Target == "" {
-		return nil, inv, cli.UsageError("--from", "no backup target; pass a directory or bucket, or pass --config with a file that sets backup.target")
+		return nil, inv, cli.UsageError("--from", "no backup target; pass a directory or bucket, or set backup.target in tradepost.yaml")
 	}
 	if abs, err := filepath.Abs(targetSettings.Target); err == nil && !strings.Contains(targetSettings.Target, "://") {
 		targetSettings.Target = abs
@@ -216,17 +197,34 @@ func withUnpackedBackup(
 	return cmp.Or(use(u), u.Close())
 }
 
+type backupListOutput struct {
+	cli.Listing[backupset.Manifest]
+	Schedule *backupset.Schedule `json:"schedule,omitempty"` // nil unless a master was asked
+
+	drills map[string]backupset.Drill // by cluster
+}
+
 func backupList(c *cli.Env) *cobra.Command {
 	var bf backupFlags
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the backups in a target, newest first",
-		Example: `  tradepost backup list --config /etc/tradepost/tradepost.yaml
+		Short: "List the backups, with the schedule and the last error",
+		Long: `List the backups of the master at --addr, newest first, followed by its schedule, the last
+drill (test restore) and the last error. With --from or --config, or if the local master
+does not respond, read the target directly and list everything in it.`,
+		Example: `  tradepost backup list
   tradepost backup list --from 's3://backups/crm?endpoint=https://s3.example.com'`,
 		Args: cli.WantArgs(),
 	}
 	bf.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if bf.from == "" && bf.config == "" {
+			err := listMasterBackups(cmd.Context(), c)
+			if local, _ := c.NodeSettings("", ""); err == nil || cli.ExitCode(err) != cli.ExitUnavailable || local.Backup.Target == "" {
+				return err
+			}
+			c.Note("The master does not respond; reading the backup target of the local node.")
+		}
 		_, inv, err := openBackupTarget(cmd.Context(), c, &bf)
 		if err != nil {
 			return err
@@ -234,18 +232,41 @@ func backupList(c *cli.Env) *cobra.Command {
 		for _, name := range inv.Unreadable {
 			c.Note("Skipping %s: it is corrupt or was created by another version of Tradepost.", name)
 		}
-		g := cli.NewGrid("created", "timeline", "rev", "size", "drill", "name")
-		g.RightAligned, g.NoTruncate = []int{2, 3}, true
-		for _, m := range inv.Backups {
-			drill := "-"
-			if inv.Drills[m.Cluster].Backup == m.Name {
-				drill = "passed"
-			}
-			g.Add(formatUTC(m.CreatedAt), m.Timeline, m.Rev, cli.FormatBytes(m.Size), drill, m.Name)
-		}
-		return c.Print(cli.NewListing(inv.Backups), g.Render)
+		out := backupListOutput{Listing: cli.NewListing(inv.Backups), drills: inv.Drills}
+		return c.Print(out, out.render)
 	}
 	return cmd
+}
+
+func listMasterBackups(ctx context.Context, c *cli.Env) error {
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	s, err := cl.Backups().Schedule(ctx)
+	if err != nil {
+		return err
+	}
+	out := backupListOutput{cli.NewListing(s.Items), &s, map[string]backupset.Drill{s.Last.Cluster: s.Drill}}
+	s.Items = nil // they are listed once
+	return c.Print(out, out.render)
+}
+
+func (out backupListOutput) render(w io.Writer) {
+	g := cli.NewGrid("created", "timeline", "rev", "size", "drill", "name")
+	g.RightAligned, g.NoTruncate = []int{2, 3}, true
+	for _, m := range out.Items {
+		drill := "-"
+		if out.drills[m.Cluster].Backup == m.Name {
+			drill = "passed"
+		}
+		g.Add(formatUTC(m.CreatedAt), m.Timeline, m.Rev, cli.FormatBytes(m.Size), drill, m.Name)
+	}
+	g.Render(w)
+	if out.Schedule != nil {
+		fmt.Fprintln(w)
+		backupScheduleGrid(*out.Schedule).Render(w)
+	}
 }
 
 type backupVerifyOutput struct {
@@ -256,17 +277,25 @@ type backupVerifyOutput struct {
 func backupVerify(c *cli.Env) *cobra.Command {
 	var bf backupFlags
 	cmd := &cobra.Command{
-		Use:   "verify [NAME]",
+		Use:   "verify [NAME | FILE]",
 		Short: "Verify the integrity of a backup",
 		Long: `Read a backup and verify its checksum. NAME defaults to the latest backup. With
---recovery-key, also decrypt the backup and run all consistency checks on its data.`,
+--recovery-key, also decrypt the backup and run all consistency checks on its data.
+A FILE from "tradepost backup run" gets all checks without a key.`,
 		Example: `  tradepost backup verify --from /var/backups/tradepost --recovery-key recovery.key`,
 		Args:    cli.WantArgs("[NAME]"),
 	}
 	bf.register(cmd)
 	cmd.Flags().StringVar(&bf.identityFile, "recovery-key", "", backupIdentityHelp)
 	cmd.Flags().StringVar(&bf.scratchDir, "scratch", "", backupScratchHelp)
+	announce := cmd.Flags().Bool("announce", false, announceHelp)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if bf.from == "" && namesFile(args) {
+			return verifySnapshot(cmd.Context(), c, args[0], *announce)
+		}
+		if *announce {
+			return cli.UsageError("--announce", "pass a FILE; the masters announce the backups in a target themselves")
+		}
 		t, m, err := findBackup(cmd.Context(), c, &bf, args)
 		if err != nil {
 			return err
@@ -349,16 +378,17 @@ func backupRestore(c *cli.Env) *cobra.Command {
 	var rf restoreFlags
 	var bf backupFlags
 	cmd := &cobra.Command{
-		Use:   "restore [NAME] --recovery-key FILE",
+		Use:   "restore [NAME | FILE]",
 		Short: "Restore a cluster from a backup",
 		Long: `Download a backup and restore its snapshot. NAME defaults to the latest backup. If --dir
 does not contain a node, as on a new machine, it takes the node identity of the master
 that created the backup. It must then be reachable at the address of one of the former
-masters.
+masters. A FILE from "tradepost backup run" needs no recovery key, but a master's --dir.
 
 ` + restoreHelp,
-		Example: `  tradepost backup restore --config /etc/tradepost/tradepost.yaml --recovery-key recovery.key`,
-		Args:    cli.WantArgs("[NAME]"),
+		Example: `  tradepost backup restore --from /var/backups/tradepost --recovery-key recovery.key --url https://hq1.example.com
+  tradepost backup restore before-upgrade.db`,
+		Args: cli.WantArgs("[NAME]"),
 	}
 	rf.register(cmd)
 	keysOnly := cmd.Flags().Bool("keys-only", false, "only add the backup's field encryption keys to a stopped master, and keep its data")
@@ -369,7 +399,13 @@ masters.
 		if err != nil {
 			return err
 		}
-		bf.config, bf.scratchDir = rf.config, s.Dir
+		if bf.from == "" && !*keysOnly && namesFile(args) {
+			restore := func(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
+				return recovery.Restore(ctx, s, args[0], env)
+			}
+			return confirmAndRestore(c, cmd, &rf, s, args[0], restore, nil)
+		}
+		bf.config, bf.dir, bf.scratchDir = rf.config, s.Dir, s.Dir
 		t, m, err := findBackup(cmd.Context(), c, &bf, args)
 		if err != nil {
 			return err

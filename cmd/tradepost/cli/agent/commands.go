@@ -21,6 +21,6 @@ func DevCommand(c *cli.Env) *cobra.Command { return devCommand(c) }
 func Nested(c *cli.Env) map[string][]*cobra.Command {
 	return map[string][]*cobra.Command{
 		"node":     {checkCommand(c), configCommand(c), preflightCommand(c), encryptionCommand(c)},
-		"operator": {snapshotCommand(c), debugCommand(c)},
+		"operator": {debugCommand(c)},
 	}
 }

@@ -66,7 +66,7 @@ func configShow(c *cli.Env) *cobra.Command {
 		Long: `Show the configuration that "tradepost serve" would use with the present files and
 environment variables. The command does not contact a running node. The
 output contains no secrets.`,
-		Example: `  tradepost node config show --origin --config /etc/tradepost/tradepost.yaml`,
+		Example: `  tradepost node config show --origin`,
 		Args:    cli.WantArgs(),
 	}
 	sf.registerConfigAndDir(cmd)

@@ -38,7 +38,7 @@ Only allowlisted data is included. The bundle contains site names and node addre
 but no records, users, keys, tokens or logs. manifest.json lists each file and the
 fields redacted from it. Unavailable data is skipped, so the command also works while
 the node is down.`,
-		Example: `  tradepost operator debug --config /etc/tradepost/tradepost.yaml --duration 1m`,
+		Example: `  tradepost operator debug --duration 1m`,
 		Args:    cli.WantArgs(),
 	}
 	sf.registerConfigAndDir(cmd)

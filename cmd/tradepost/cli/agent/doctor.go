@@ -30,7 +30,7 @@ limits, ports, certificates and connectivity to the masters. Pass the flags or c
 file that the node will use. The command makes no changes. The exit code is 1 if a check
 fails.`,
 		Example: `  tradepost node preflight --dir /var/lib/tradepost --http 127.0.0.1:8400
-  tradepost node preflight --config /etc/tradepost/tradepost.yaml`,
+  tradepost node preflight`,
 		Args: cli.WantArgs(),
 	}
 	sf.register(cmd)

@@ -216,7 +216,7 @@ func orgExport(c *cli.Env) *cobra.Command {
 log and keys. The file is not encrypted. Requests wait while the host writes it.
 
 To use the copy, suspend the organization, extract the archive into an empty directory,
-and restore its snapshot.db there with "tradepost operator snapshot restore".`,
+and restore its snapshot.db there with "tradepost backup restore".`,
 		Example: `  tradepost org export acme acme.tar.gz`,
 		RunE: withOrg(c, func(ctx context.Context, host *client.Client, name string, args []string) error {
 			if datadir.PathExists(args[0]) {

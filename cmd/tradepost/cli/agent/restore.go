@@ -24,22 +24,22 @@ type restoreOutput struct {
 }
 
 const restoreHelp = `Stop all masters first. The restore is refused if any master responds, or if this master
-has newer records than the snapshot. The master keeps its node identity and becomes the
+has newer records than the backup. The master keeps its node identity and becomes the
 only master on its next start. The others must rejoin with new data directories. Existing
-files are moved aside, not deleted. The data directory stores address flags such as
---sync; for a new directory, pass them to this command. If a restore is interrupted, run
-the same command again.
+files are moved aside, not deleted. Address flags such as --url are saved in its
+configuration; a new directory needs them. If a restore is interrupted, run the same
+command again.
 
-A backup contains the field encryption keys and the audit logs, but a snapshot does not.
+A backup in a target contains the field encryption keys and the audit logs, but a FILE does not.
 The restore is refused if neither the backup nor the data directory has the keys.
 
-The masters lose everything committed after the snapshot was taken. Replicas detect this
+The masters lose everything committed after the backup was taken. Replicas detect this
 automatically: they keep serving, fetch the differences, and resend their own edits that
-the snapshot lacks. Edits made directly on the masters since then are lost, except for the
+the backup lacks. Edits made directly on the masters since then are lost, except for the
 data that "tradepost operator recovery" recovers from the replicas.
 See docs/operations/backup.md for the procedure.`
 
-// restoreFlags are the flags shared by backup restore and snapshot restore.
+// restoreFlags are the flags of backup restore.
 type restoreFlags struct {
 	settingsFlags
 	ignoreRunningMasters, discardNewer, keysLost bool
@@ -50,33 +50,6 @@ func (rf *restoreFlags) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&rf.keysLost, cli.KeysLostFlag, false, "restore although field encryption keys are missing; their values stay unreadable")
 	cmd.Flags().BoolVar(&rf.ignoreRunningMasters, cli.IgnoreMastersFlag, false, cli.IgnoreMastersHelp)
 	cmd.Flags().BoolVar(&rf.discardNewer, cli.DiscardNewerFlag, false, cli.DiscardNewerHelp)
-}
-
-func snapshotRestore(c *cli.Env) *cobra.Command {
-	var rf restoreFlags
-	cmd := &cobra.Command{
-		Use:   "restore FILE",
-		Short: "Restore a cluster from a snapshot",
-		Long: `Replace the data of the master in --dir with a snapshot. Run this command on that
-master's machine.
-
-` + restoreHelp,
-		Example: `  tradepost operator snapshot restore before-upgrade.db --dir /var/lib/tradepost
-  tradepost serve --dir /var/lib/tradepost`,
-		Args: cli.WantArgs("FILE"),
-	}
-	rf.register(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		s, err := loadSettings(c, &rf.settingsFlags, cmd.Flags())
-		if err != nil {
-			return err
-		}
-		restore := func(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
-			return recovery.Restore(ctx, s, args[0], env)
-		}
-		return confirmAndRestore(c, cmd, &rf, s, args[0], restore, nil)
-	}
-	return cmd
 }
 
 // A restoreFunc restores one snapshot or backup.

@@ -1,17 +1,18 @@
 package agent
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
@@ -22,50 +23,42 @@ type snapshotOutput struct {
 	master.BackupInfo
 }
 
-func snapshotCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{
-		Use:   "snapshot",
-		Short: "Manage snapshots of the cluster's data",
-		Long: `Manage snapshots. A snapshot is a point-in-time copy of the masters' records and
-attachments in a single file. It is not encrypted and contains no keys. Take one before an
-upgrade, or for your own backup system.
-For scheduled, encrypted backups, use "tradepost backup".`,
-	}, snapshotSave(c), snapshotInspect(c), snapshotAnnounce(c), snapshotRestore(c))
+const announceHelp = "tell the cluster that FILE is stored safely, so that replicas may discard the edits that it contains"
+
+// saveSnapshot downloads a backup to a new local file.
+func saveSnapshot(ctx context.Context, c *cli.Env, cl *client.Client, file string, announce bool) error {
+	info, err := server.SaveBackup(ctx, file, func(w io.Writer) error { return withoutTimeout(cl).Backups().Download(ctx, w) })
+	if err != nil {
+		return err
+	}
+	c.Note("%s is not encrypted and has no keys, so a restore also needs a master's data directory.", file)
+	return finishSnapshot(ctx, c, file, info, announce)
 }
 
-func snapshotSave(c *cli.Env) *cobra.Command {
-	var announce bool
-	cmd := &cobra.Command{
-		Use:   "save FILE",
-		Short: "Save a snapshot to a local file",
-		Long: `Download a snapshot from the master at --addr. The cluster keeps running. The snapshot
-is written to a temporary file, synced to disk, verified, and then renamed to FILE. An
-existing file is never overwritten.
+func verifySnapshot(ctx context.Context, c *cli.Env, file string, announce bool) error {
+	info, err := recovery.VerifySnapshot(ctx, file)
+	if err != nil {
+		return err
+	}
+	return finishSnapshot(ctx, c, file, info, announce)
+}
 
-If possible, download from a nearby follower instead of the leader. The download adds
-load, because the master must keep both the snapshot's data and all changes made in the
-meantime.`,
-		Example: `  tradepost operator snapshot save before-upgrade.db`,
-		Args:    cli.WantArgs("FILE"),
-	}
-	cmd.Flags().BoolVar(&announce, "announce", false, "also register the file as a backup, like snapshot announce")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, err := c.Client()
+func finishSnapshot(ctx context.Context, c *cli.Env, file string, info master.BackupInfo, announce bool) error {
+	if announce {
+		cl, err := c.Client()
+		if err == nil {
+			err = cl.Backups().Announce(ctx, info)
+		}
 		if err != nil {
-			return err
+			return fmt.Errorf("%s is valid, but was not announced (retry with `tradepost backup verify FILE --announce`): %w", file, err)
 		}
-		info, err := server.SaveBackup(cmd.Context(), args[0], func(w io.Writer) error { return withoutTimeout(api).Backups().Download(cmd.Context(), w) })
-		if err != nil {
-			return err
-		}
-		if announce {
-			if err := api.Backups().Announce(cmd.Context(), info); err != nil {
-				return fmt.Errorf("saved %s, but could not announce it (retry with `tradepost operator snapshot announce`): %w", args[0], err)
-			}
-		}
-		return printSnapshot(c, args[0], info, announce)
 	}
-	return cmd
+	return printSnapshot(c, file, info, announce)
+}
+
+// namesFile reports whether the argument of a command is a local file, instead of the name of a backup in a target.
+func namesFile(args []string) bool {
+	return len(args) == 1 && (datadir.PathExists(args[0]) || !backup.IsName(args[0]))
 }
 
 // withoutTimeout returns a copy of the client without a timeout, for requests whose duration depends on
@@ -74,53 +67,6 @@ func withoutTimeout(api *client.Client) *client.Client {
 	httpClient := *api.HTTP
 	httpClient.Timeout = 0
 	return &client.Client{BaseURL: api.BaseURL, Token: api.Token, HTTP: &httpClient}
-}
-
-func snapshotInspect(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:   "inspect FILE",
-		Short: "Verify a snapshot and show its metadata",
-		Long: `Read a local snapshot and verify its checksum, its structure, the consistency of its
-data, and that the data matches its metadata. The file is not modified.`,
-		Example: `  tradepost operator snapshot inspect before-upgrade.db`,
-		Args:    cli.WantArgs("FILE"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := recovery.VerifySnapshot(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			return printSnapshot(c, args[0], info, false)
-		},
-	}
-}
-
-func snapshotAnnounce(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:   "announce FILE",
-		Short: "Register a snapshot as a backup",
-		Long: `Verify a snapshot and announce it: register it as a backup with the master at --addr.
-Replicas may then discard their copies of the edits that it contains.
-
-Keep the file, and store it on another machine. If you restore an older snapshot,
-replicas may no longer have the edits that they need to resend. Scheduled backups are
-announced automatically.`,
-		Example: `  tradepost operator snapshot announce nightly.db`,
-		Args:    cli.WantArgs("FILE"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := recovery.VerifySnapshot(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			api, err := c.Client()
-			if err != nil {
-				return err
-			}
-			if err := api.Backups().Announce(cmd.Context(), info); err != nil {
-				return err
-			}
-			return printSnapshot(c, args[0], info, true)
-		},
-	}
 }
 
 func printSnapshot(c *cli.Env, file string, b master.BackupInfo, announced bool) error {

@@ -142,7 +142,7 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 		case m.Leader == 0:
 			add(preflight.Failure, "masters", "Start the other masters. A majority of the voters must be running.", "no cluster leader")
 		case m.BackupAt.IsZero() || now.Sub(m.BackupAt) > backupAgeWarnThreshold:
-			add(preflight.Warning, "backup", "Run tradepost backup schedule to see the last error or how to set up backups.", "no backup in the last day")
+			add(preflight.Warning, "backup", "Run tradepost backup list to see the last error or how to set up backups.", "no backup in the last day")
 		}
 	}
 	return out
