@@ -24,7 +24,7 @@ GOTEST = $(IN_MEMORY) $(LESS_GC) $(GO) test -vet=off
 FEATURE_PACKAGES = ./app/bulk/... ./app/campaign ./app/channel ./app/queue ./app/webhook ./app/integration
 # Packages with tests that need real processes, root or other programs.
 E2E_PACKAGES = $(FEATURE_PACKAGES) ./test/e2e ./test/lossyfs ./internal/backup ./internal/tunnel ./internal/blob/s3blob ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
-E2E_PROGRAMS = chromium tinyproxy prometheus promtool minio dovecot dkimverify pdftotext nft ip tc ss bridge vde_switch wirefilter rsync duckdb pg_ctlcluster isql swtpm
+E2E_PROGRAMS = chromium pebble pebble-challtestsrv nginx tinyproxy prometheus promtool minio dovecot dkimverify pdftotext nft ip tc ss bridge vde_switch wirefilter rsync duckdb pg_ctlcluster isql swtpm
 # Packages whose goroutines share state.
 RACE_PACKAGES = $(FEATURE_PACKAGES) ./master/... ./replica/... ./syncproto/syncserver ./syncproto/blobsync ./internal/peer ./internal/gossip ./internal/audit ./server ./server/integrity ./server/monitor ./server/host
 # Their tests that drive state machines from one goroutine. The race detector only makes them ten times slower.

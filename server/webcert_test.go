@@ -35,6 +35,8 @@ func TestWeb(t *testing.T) {
 	if err := status(roots, tls.VersionTLS12); err == nil || !strings.Contains(err.Error(), "version") {
 		t.Errorf("TLS 1.2: got %v, want a protocol version error", err)
 	}
+	must(t, n.Client.Diagnostics().Status(t.Context(), new(api.Status)))
+	n.Client.BaseURL = "http://" + n.HTTPAddr()
 	if err := n.Client.Diagnostics().Status(t.Context(), new(api.Status)); err == nil {
 		t.Error("a request without TLS succeeded")
 	}

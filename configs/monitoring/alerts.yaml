@@ -25,7 +25,7 @@ groups:
         annotations:
           summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 7 days"
           impact: "None yet."
-          description: "Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically."
+          description: "Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files."
       - alert: CertExpiryImminent
         expr: tradepost_cert_expiry_timestamp_seconds - time() < 86400
         for: 1h
@@ -33,7 +33,7 @@ groups:
         annotations:
           summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 24 hours"
           impact: "After expiry, other nodes or browsers refuse to connect to this node."
-          description: "Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically."
+          description: "Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files."
       - alert: LeaseExpiring
         expr: max by (job, peer_site) (tradepost_site_lease_seconds) < max by (job, peer_site) (tradepost_site_lease_term_seconds) / 4
         for: 5m

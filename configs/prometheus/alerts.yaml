@@ -30,7 +30,7 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          description: 'Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically.'
+          description: 'Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files.'
           impact: None yet.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#certexpiry
           summary: The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 7 days
@@ -42,7 +42,7 @@ groups:
         for: 1h
         labels: {severity: page}
         annotations:
-          description: 'Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically.'
+          description: 'Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files.'
           impact: After expiry, other nodes or browsers refuse to connect to this node.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#certexpiryimminent
           summary: The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 24 hours

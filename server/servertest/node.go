@@ -64,7 +64,11 @@ func (n *Node) start(t testing.TB) {
 	t.Cleanup(n.stop)
 	token, err := node.AdminToken()
 	Must(t, err)
-	n.Node, n.Client = node, &client.Client{BaseURL: "http://" + node.HTTPAddr(), Token: token, HTTP: n.http}
+	scheme := "http://"
+	if n.Settings.TLSSource() != config.TLSNone {
+		scheme, n.http = "https://", HTTPSClient(t, n.Settings.Dir)
+	}
+	n.Node, n.Client = node, &client.Client{BaseURL: scheme + node.HTTPAddr(), Token: token, HTTP: n.http}
 }
 
 // Stop shuts the node down, unless it has stopped already.

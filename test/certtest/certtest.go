@@ -8,14 +8,15 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"math/big"
+	"net"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 )
 
-// WriteWebCert writes a self-signed certificate for crm.example to web.crt and web.key.
-func WriteWebCert(t *testing.T, dir string, serial int64) *x509.CertPool {
+// WriteWebCert writes a self-signed certificate for crm.example and the addresses to web.crt and web.key.
+func WriteWebCert(t *testing.T, dir string, serial int64, addresses ...net.IP) *x509.CertPool {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(t, err)
@@ -24,6 +25,7 @@ func WriteWebCert(t *testing.T, dir string, serial int64) *x509.CertPool {
 		NotBefore:             time.Now().Add(-time.Hour),
 		NotAfter:              time.Now().Add(time.Hour),
 		DNSNames:              []string{"crm.example"},
+		IPAddresses:           addresses,
 		IsCA:                  true,
 		BasicConstraintsValid: true,
 	}
