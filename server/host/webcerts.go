@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app/webca"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/webcert"
@@ -22,6 +23,11 @@ func (w webCerts) wrap(lis net.Listener) (*webcert.Listener, error) {
 // names lists only existing organizations, so a client cannot make the host order a certificate.
 func (w webCerts) names() []string {
 	names := []string{w.h.base.Hostname()}
+	// Operators address one of several hosts by its machine's name.
+	machine := "https://" + w.h.settings.Advertise.Sync
+	if name := webca.Host(machine); name != "" && nodeurl.HasPublicName(machine) == nodeurl.HasPublicName(w.h.settings.URL) {
+		names = append(names, name)
+	}
 	for _, o := range w.h.list() {
 		names = append(names, o.name+"."+names[0])
 	}
@@ -41,7 +47,7 @@ func (w webCerts) sign(_ context.Context, name string, csr []byte) ([]byte, erro
 }
 
 func (w webCerts) caOf(name string) (*auth.CA, error) {
-	if orgName, isOrg := strings.CutSuffix(name, "."+w.h.base.Hostname()); isOrg {
+	if orgName, isOrg := strings.CutSuffix(name, "."+w.h.base.Hostname()); isOrg && !w.h.isOwnName(name) {
 		o, err := w.h.find(orgName)
 		if err != nil {
 			return nil, err
