@@ -14,7 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 )
 
 // An addressBook holds a Failover's state for each node, keyed by URL. The home node is the node at the
@@ -112,7 +112,7 @@ func (b *addressBook) urls() (out []string) {
 		downgrade := strings.HasPrefix(b.homeURL, "https:") && !strings.HasPrefix(e.URL, "https:")
 		if e.Node == b.cache.Node {
 			out = append(out, b.homeURL)
-		} else if (b.cache.Portable || b.failover.Tokens[e.URL] != "") && !downgrade && discovery.CheckURL(e.URL) == nil {
+		} else if (b.cache.Portable || b.failover.Tokens[e.URL] != "") && !downgrade && nodeurl.Check(e.URL) == nil {
 			out = append(out, e.URL)
 		}
 	}

@@ -2,10 +2,8 @@ package client
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // Certificates manages the node's TLS certificates.
@@ -20,12 +18,4 @@ func (ce Certificates) List(ctx context.Context) ([]api.Certificate, error) {
 // master or relay for this.
 func (ce Certificates) Rotate(ctx context.Context) error {
 	return ce.c.command(ctx, "POST", "status", "certificates", "rotate")
-}
-
-// Approve lets a replica replace its expired certificate. It needs a master. code is the one that the replica shows.
-// The error has code not_found if the node has no request, and invalid if the code is another.
-func (ce Certificates) Approve(ctx context.Context, node crm.NodeID, code string) error {
-	q := request{method: "POST", path: path("nodes", fmt.Sprint(node), "approve"), body: api.EnrollmentApproval{Code: code}}
-	_, err := ce.c.do(ctx, q, nil)
-	return err
 }

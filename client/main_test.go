@@ -46,9 +46,6 @@ func runWithCluster(m *testing.M) (err error) {
 		return err
 	}
 	operator := &client.Client{BaseURL: masterURL, Token: strings.TrimSpace(string(token))}
-	if _, err := operator.Nodes().Update(ctx, 1, api.NodeChange{URL: &masterURL}); err != nil {
-		return err
-	}
 	hash, now := auth.HashBearer(apiKey), time.Now()
 	account := api.Fields{"name": "shop", "roles": []string{"admin"}, "started": now, "until": now.Add(time.Hour), "token_hash": hex.EncodeToString(hash[:])}
 	if _, err := operator.Records().Create(ctx, "service_account", account, 0); err != nil {

@@ -32,7 +32,7 @@ func (n Nodes) Discover(ctx context.Context, role discovery.Role, site, key stri
 	return fetch[api.DiscoveryResponse](ctx, n.c, discoveryRequest(role, site, key))
 }
 
-// Update sets the address and roles of any node. Call it on a master. The error has code guard_failed
+// Update sets the roles of any node. Call it on a master. The error has code guard_failed
 // if clients would be left without a node.
 func (n Nodes) Update(ctx context.Context, id crm.NodeID, change api.NodeChange) (api.NodeServices, error) {
 	return n.post(ctx, id, "serve", change)
@@ -66,6 +66,13 @@ func (n Nodes) Promote(ctx context.Context, id crm.NodeID) error {
 // Demote makes a master a nonvoter. The error has code guard_failed if no healthy majority would remain.
 func (n Nodes) Demote(ctx context.Context, id crm.NodeID) error {
 	return n.c.command(ctx, "POST", "nodes", fmt.Sprint(id), "demote")
+}
+
+// Approve grants a replica's request. Call it on a master. The error has code not_found if the node has no request,
+// invalid if the code is wrong or the URL is taken, and guard_failed if the node requests another URL.
+func (n Nodes) Approve(ctx context.Context, id crm.NodeID, approval api.NodeApproval) error {
+	_, err := n.c.do(ctx, request{method: "POST", path: path("nodes", fmt.Sprint(id), "approve"), body: approval}, nil)
+	return err
 }
 
 // Thaw unfreezes a node. The masters then accept edits from the first of its disks that connects.

@@ -28,7 +28,7 @@ func (m *membership) updateOwnNodeRecord(ctx context.Context) error {
 		oldValue, newValue string
 	}{
 		{crm.NodeSyncAddr, n.SyncAddr, m.cfg.SyncAddress},
-		{crm.NodeURL, n.URL, m.cfg.URL},
+		{crm.NodeURL, n.URL, cmp.Or(m.cfg.URL, n.URL)},
 		{crm.NodeCity, n.City, m.cfg.City},
 		{crm.NodeRaftAddr, n.RaftAddr, m.cfg.RaftAddress},
 		{crm.NodeAuditHead, n.AuditHead, auditHead},

@@ -427,7 +427,7 @@ func TestWrongClock_ExpiredCertificateAsksForApproval(t *testing.T) {
 		awaitFreshCert(c.T, c.hq)
 		c.boot(c.branch, time.Unix(0, 0))
 		code := awaitEnrollmentCode(c.T, c.hq, c.branch)
-		must(c, c.hq.Client.Certificates().Approve(c.Context(), c.branch.Identity().Node, code))
+		must(c, c.hq.Client.Nodes().Approve(c.Context(), c.branch.Identity().Node, api.NodeApproval{Code: code}))
 		c.branch.Sync(c, c.hq)
 		c.wantTrueTime(c.branch)
 	})

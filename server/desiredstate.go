@@ -39,6 +39,7 @@ type commandRunner struct {
 	node         *Node
 	drainBlocker atomic.Pointer[string] // what a drain is waiting for
 	restarting   atomic.Bool            // the node stops with ErrRestart or for a reload
+	url          urlRequest             // replicas only
 
 	// Owned by the goroutine that calls Run:
 	changes       <-chan crm.Change // nil if not subscribed
@@ -130,7 +131,10 @@ func (cr *commandRunner) step(ctx context.Context) error {
 		return cr.drain(ctx)
 	}
 	cr.drainBlocker.Store(nil)
-	return nil
+	if cr.node.replica == nil {
+		return nil
+	}
+	return cr.url.update(ctx, cr.node, cr.ownRecord, cr.recordVersion)
 }
 
 func (cr *commandRunner) isPending(cmd discovery.Command) bool {

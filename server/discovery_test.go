@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -118,9 +119,6 @@ func (p *servingPair) awaitAck(t *testing.T) (n api.Node) {
 func (p *servingPair) onlyAdminsSetAddresses(t *testing.T) {
 	_, err := p.branch.Client.Records().Patch(t.Context(), "node", p.awaitAck(t).ID, "", api.Fields{"url": "https://thief.example.com"}, 0)
 	servertest.WantCode(t, err, crm.CodeForbidden)
-	_, err = p.master.Client.Nodes().Drain(t.Context(), p.branch.Identity().Node, false)
-	servertest.WantCode(t, err, crm.CodeGuard)
-	p.changeNode(t, p.master, api.NodeChange{URL: &p.master.Client.BaseURL})
 }
 
 func (p *servingPair) shift(t *testing.T) {
@@ -222,7 +220,7 @@ func (p *servingPair) withholdsTokenFromLyingNode(t *testing.T) {
 		fmt.Fprintf(w, `{"node":1,"portable":true,"nodes":[{"node":1,"url":"http://%s"}]}`, r.Host)
 	}))
 	defer lyingServer.Close()
-	p.changeNode(t, p.master, api.NodeChange{URL: &lyingServer.URL})
+	setURL(t, p.master, lyingServer.URL, p.branch)
 	p.setPlatformService(t, discovery.Service{State: discovery.ShiftingOut, Shifted: 100})
 	servertest.Eventually(t, func() error {
 		for _, tokens := range []map[string]string{nil, {lyingServer.URL: "its-own"}} {
@@ -235,7 +233,7 @@ func (p *servingPair) withholdsTokenFromLyingNode(t *testing.T) {
 		return nil
 	})
 	p.setPlatformService(t, discovery.Service{})
-	p.changeNode(t, p.master, api.NodeChange{URL: &p.master.Client.BaseURL})
+	setURL(t, p.master, p.master.Client.BaseURL, p.branch)
 }
 
 // failsOverWithCachedNodeList checks that a client whose configured node is down fails over using the node
@@ -329,4 +327,17 @@ func (p *servingPair) whileOffline(t *testing.T) {
 	if must(t, err); len(d.Nodes) != 1 {
 		t.Errorf("the masters direct clients to the replica: %+v", d.Nodes)
 	}
+}
+
+// setURL restarts a node with another URL, and waits until the observer has received it, approved or not.
+func setURL(t *testing.T, n *servertest.Node, url string, observer *servertest.Node) {
+	t.Helper()
+	n.Restart(t, servertest.WithURL(url))
+	servertest.Eventually(t, func() error {
+		fleet, _, err := observer.App().Fleet(t.Context(), crm.Consistency{Level: crm.Leader})
+		if got, _ := fleet.Node(n.Identity().Node); err == nil && cmp.Or(got.RequestedURL, got.URL) != url {
+			return fmt.Errorf("got %+v, want %s", got, url)
+		}
+		return err
+	})
 }

@@ -337,7 +337,7 @@ func TestDiskEncryption_LockedBranchEnrollsAgain(t *testing.T) {
 		page, err := submitUnlockForm(branch.Client.BaseURL, nil)
 		_, rest, _ := strings.Cut(page, "approve the code ")
 		code, _, _ := strings.Cut(rest, ".")
-		return errors.Join(err, hq.Client.Certificates().Approve(ctx, branch.Identity().Node, code))
+		return errors.Join(err, hq.Client.Nodes().Approve(ctx, branch.Identity().Node, api.NodeApproval{Code: code}))
 	})
 	must(t, <-opened)
 }

@@ -69,7 +69,7 @@ func awaitEnrollmentCode(t *testing.T, hq, branch *servertest.Node) (code string
 
 func approveEnrollment(t *testing.T, hq, branch *servertest.Node) {
 	t.Helper()
-	must(t, hq.Client.Certificates().Approve(t.Context(), branch.Identity().Node, awaitEnrollmentCode(t, hq, branch)))
+	must(t, hq.Client.Nodes().Approve(t.Context(), branch.Identity().Node, api.NodeApproval{Code: awaitEnrollmentCode(t, hq, branch)}))
 	awaitFreshCert(t, branch)
 }
 
@@ -282,7 +282,7 @@ func TestEnrollment_ExpiredMastersAndANewLeader(t *testing.T) {
 		code, leader := awaitEnrollmentCode(t, m.Nodes[0], branch), m.Leader()
 		branch.Stop()
 		follower := m.Nodes[(leader+1)%3]
-		must(t, follower.Client.Certificates().Approve(t.Context(), branch.Identity().Node, code))
+		must(t, follower.Client.Nodes().Approve(t.Context(), branch.Identity().Node, api.NodeApproval{Code: code}))
 		m.Kill(leader)
 		branch.Restart(t)
 		branch.Sync(t, follower)
@@ -313,7 +313,7 @@ func TestEnrollment_Refusals(t *testing.T) { servertest.InVirtualTime(t, testEnr
 func testEnrollmentRefusals(t *testing.T) {
 	ctx, clock := t.Context(), new(servertest.Clock)
 	hq, branch := newPair(t, servertest.WithClock(clock))
-	node, addr, certs := branch.Identity().Node, hq.Settings.Listen.Sync, hq.Client.Certificates()
+	node, addr, nodes := branch.Identity().Node, hq.Settings.Listen.Sync, hq.Client.Nodes()
 	redateCert(t, hq, branch, -18)
 	expired, err := auth.LoadNodeCert(branch.Settings.Dir, hq.CA())
 	must(t, err)
@@ -333,7 +333,7 @@ func testEnrollmentRefusals(t *testing.T) {
 	foreign, err := x509.ParseCertificate(der)
 	must(t, err)
 	servertest.WantCode(t, computerWith(foreign, expired.Key).Renew(ctx), crm.CodeUnavailable)
-	servertest.WantCode(t, certs.Approve(ctx, node, ""), crm.CodeNotFound)
+	servertest.WantCode(t, nodes.Approve(ctx, node, api.NodeApproval{Code: ""}), crm.CodeNotFound)
 
 	// The certificate opens no other protocol, even if the client also offers a renewal.
 	for _, protocol := range []string{auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNBlob, auth.ALPNCall, auth.ALPNJoin} {
@@ -368,9 +368,9 @@ func testEnrollmentRefusals(t *testing.T) {
 	hq.WantCount(t, "review", `code == "enrollment_requested"`, 1)
 	code := genuine.Problem().Params["code"]
 	_, manager := hq.AddUser(t, "manager", "hq")
-	servertest.WantCode(t, manager.Certificates().Approve(ctx, node, code), crm.CodeForbidden)
-	servertest.WantCode(t, certs.Approve(ctx, node, "1"), crm.CodeInvalid)
-	must(t, certs.Approve(ctx, node, code))
+	servertest.WantCode(t, manager.Nodes().Approve(ctx, node, api.NodeApproval{Code: code}), crm.CodeForbidden)
+	servertest.WantCode(t, nodes.Approve(ctx, node, api.NodeApproval{Code: "1"}), crm.CodeInvalid)
+	must(t, nodes.Approve(ctx, node, api.NodeApproval{Code: code}))
 	hq.WantCount(t, "review", `code == "enrollment_requested" && status == "open"`, 0)
 	nodes, err := hq.Client.Nodes().List(ctx)
 	must(t, err)
@@ -392,13 +392,13 @@ func testEnrollmentRefusals(t *testing.T) {
 	must(t, err)
 	_, _ = io.Copy(io.Discard, replay) // until the master disconnects
 	replay.Close()
-	servertest.WantCode(t, certs.Approve(ctx, node, code), crm.CodeNotFound)
+	servertest.WantCode(t, nodes.Approve(ctx, node, api.NodeApproval{Code: code}), crm.CodeNotFound)
 	servertest.WantCode(t, late.Renew(ctx), crm.CodeGuard)
 
 	// A replaced node gets nothing, even with an approval.
-	must(t, certs.Approve(ctx, node, late.Problem().Params["code"]))
+	must(t, nodes.Approve(ctx, node, api.NodeApproval{Code: late.Problem().Params["code"]}))
 	must(t, hq.Master().RemoveNode(ctx, "admin", node))
 	hq.Join(t, "lisbon", auth.RoleReplica)
 	servertest.WantCode(t, late.Renew(ctx), crm.CodeRemoved)
-	servertest.WantCode(t, certs.Approve(ctx, node, code), crm.CodeRemoved)
+	servertest.WantCode(t, nodes.Approve(ctx, node, api.NodeApproval{Code: code}), crm.CodeRemoved)
 }

@@ -175,8 +175,6 @@ func TestEvents_FailOverToAnotherMaster(t *testing.T) {
 		servertest.Eventually(t, second.App().Ready)
 		for _, n := range []*servertest.Node{first, branch} {
 			failover.Tokens[n.Client.BaseURL] = n.Client.Token
-			_, err = second.Client.Nodes().Update(t.Context(), n.Identity().Node, api.NodeChange{URL: &n.Client.BaseURL})
-			must(t, err)
 		}
 		feed := newFeedReader(t, &client.Client{BaseURL: second.Client.BaseURL, Token: second.Client.Token, Failover: failover})
 		first.Create(t, "lead", api.Fields{"last_name": "Costa"})

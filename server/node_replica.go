@@ -28,6 +28,7 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 		}
 	}
 	n.problems.add(func() *api.NodeProblem { return removalProblem(n.replica) })
+	n.problems.add(n.commands.url.problem.Load)
 	n.replica, err = replica.Open(replica.Config{
 		Business:   rule.Business{},
 		Dir:        n.settings.DataPath(),

@@ -12,7 +12,8 @@ import (
 )
 
 func toAPINodeServices(n discovery.Node) api.NodeServices {
-	return api.NodeServices{URL: n.URL, Services: n.Services, Drain: n.Drain, Restart: n.Restart, Version: n.Version}
+	return api.NodeServices{URL: n.URL, RequestedURL: n.RequestedURL, Services: n.Services,
+		Drain: n.Drain, Restart: n.Restart, Version: n.Version}
 }
 
 // Input is the input of a use case about one node, with a request body.
@@ -21,9 +22,9 @@ type Input[B any] struct {
 	Body B
 }
 
-// SetServices sets a node's client URL and roles.
+// SetServices sets a node's roles.
 func SetServices(ctx context.Context, c *app.Call, in Input[api.NodeChange]) (api.NodeServices, error) {
-	return applyNodeChange(ctx, c, in.Node, "serve", discovery.Change{URL: in.Body.URL, Services: in.Body.Services, Forced: in.Body.Force})
+	return applyNodeChange(ctx, c, in.Node, "serve", discovery.Change{Services: in.Body.Services, Forced: in.Body.Force})
 }
 
 // Drain commands a node to redirect its clients. Like the other node commands, it returns immediately. The

@@ -166,13 +166,10 @@ func requestApproval(ctx context.Context, a *app.App, n enrollingNode, r Renewal
 	return code, nil
 }
 
-// ApproveEnrollment lets the computer that shows the code replace the node's expired certificate. It runs on a master.
+// approveEnrollment lets the computer that shows the code replace the node's expired certificate. It runs on a master.
 // Approving again changes nothing. The error has code not_found if the node has no request, invalid if the request has
 // another code, and node_removed if the node is not a member.
-func ApproveEnrollment(ctx context.Context, c *app.Call, in Input[api.EnrollmentApproval]) error {
-	if !c.App.Env().Master {
-		return app.NotSupported("approve enrollment", "a master")
-	}
+func approveEnrollment(ctx context.Context, c *app.Call, in Input[api.NodeApproval]) error {
 	n, err := readEnrollingNode(ctx, c.App, in.Node.Node)
 	e, digits := n.enrollment, strings.NewReplacer("-", "", " ", "").Replace
 	switch {
@@ -191,7 +188,6 @@ func ApproveEnrollment(ctx context.Context, c *app.Call, in Input[api.Enrollment
 		return err
 	}
 	req.Ops = append(req.Ops, n.closeAlert...)
-	c.MembershipOperation = true
 	_, err = c.Commit(ctx, req)
 	return err
 }

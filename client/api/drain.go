@@ -9,11 +9,12 @@ type NodeServices struct {
 	Drain    discovery.Command                    `json:"drain,omitzero"`
 	Restart  discovery.Command                    `json:"restart,omitzero"`
 	Version  string                               `json:"version,omitempty"` // the binary's version when the node acknowledged Restart
+
+	RequestedURL string `json:"requested_url,omitempty" doc:"A replica's new URL, until an admin approves it"`
 }
 
-// A NodeChange sets a node's client URL and the roles it serves. Nil fields are left unchanged.
+// A NodeChange sets the roles that a node serves. Omitted roles are left unchanged.
 type NodeChange struct {
-	URL      *string                              `json:"url,omitempty"`
 	Services map[discovery.Role]discovery.Service `json:"services,omitempty"`
 	Force    bool                                 `json:"force,omitempty"` // apply the change even if it leaves clients without a node
 }

@@ -51,9 +51,10 @@ type Enrollment struct {
 	RequestedAt time.Time `json:"requested_at"`
 }
 
-// An EnrollmentApproval approves an Enrollment.
-type EnrollmentApproval struct {
-	Code string `json:"code" doc:"The code that the branch shows"`
+// A NodeApproval grants one request of a replica.
+type NodeApproval struct {
+	Code string `json:"code,omitempty" doc:"To replace an expired certificate: the code that the branch shows"`
+	URL  string `json:"url,omitempty" doc:"To change the URL: the node's requested_url"`
 }
 
 // Reachability says whether a node is in contact with the masters, as far as the responding node can tell.

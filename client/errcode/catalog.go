@@ -331,6 +331,8 @@ var Catalog = []Group{
 			"Restore the file. Otherwise keep the data directory, and follow \"Replace a replica\" in docs/operations/cluster.md."},
 		{"auth/cert_expired", 0, ExitFailed, "The certificate has expired, because the node could not reach a master to renew it.",
 			"Check the clock. If it is correct, keep the node running, and approve its request on the Sync status page of a master."},
+		{"url_unapproved", 0, 0, "A branch's `url` differs from the one that the masters have. It keeps working, but links do not lead to it.",
+			"Run `tradepost node approve NODE` against a master, or change the setting back."},
 		{"enrollment_requested", 0, 0, "A branch whose certificate has expired asks to reconnect.",
 			"Compare the code with the branch by phone, and approve it on the Sync status page of a master."},
 		{"web_cert_failed", 0, 0, "The node cannot get or renew its web certificate.",

@@ -3,10 +3,7 @@ package discovery
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
-	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -14,7 +11,6 @@ import (
 
 // A Change is an admin's update to a node. Nil fields are left unchanged.
 type Change struct {
-	URL      *string // "" clears the URL
 	Services map[Role]Service
 	Drain    *bool
 	Restart  *time.Time // time of the restart command; the zero time cancels a pending restart
@@ -28,9 +24,6 @@ func (c Change) Op(record crm.RecordID, recordVersion crm.Version) (crm.Op, erro
 		return crm.Op{}, err
 	}
 	values := map[crm.FieldID]crm.Value{}
-	if c.URL != nil {
-		values[crm.NodeURL] = crm.TextValue(*c.URL)
-	}
 	for role, s := range c.Services {
 		values[serviceFields[role].state] = crm.ChoiceValue(string(cmp.Or(s.State, On)))
 		values[serviceFields[role].shifted] = crm.IntegerValue(int64(s.Shifted))
@@ -45,7 +38,7 @@ func (c Change) Op(record crm.RecordID, recordVersion crm.Version) (crm.Op, erro
 		}
 	}
 	if len(values) == 0 {
-		return crm.Op{}, invalid("node", "nothing to change: specify a URL or a role")
+		return crm.Op{}, invalid("node", "nothing to change: specify a role")
 	}
 	return patch(record, recordVersion, values), nil
 }
@@ -60,9 +53,6 @@ func (c Change) check() error {
 		case s.Shifted < 0 || s.Shifted > 100:
 			return invalid(string(role), "%d is not a percentage from 0 to 100", s.Shifted)
 		}
-	}
-	if c.URL != nil && *c.URL != "" {
-		return CheckURL(*c.URL)
 	}
 	return nil
 }
@@ -95,20 +85,6 @@ func patch(record crm.RecordID, recordVersion crm.Version, values map[crm.FieldI
 	}
 	slices.SortFunc(op.Cells, func(a, b crm.Input) int { return cmp.Compare(a.Field, b.Field) })
 	return op
-}
-
-// CheckURL returns an error with code invalid unless it is safe to send credentials to the address:
-// https://HOST[:PORT], or http on loopback.
-func CheckURL(text string) error {
-	u, err := url.Parse(text)
-	if err != nil || u.Hostname() == "" || text != "https://"+u.Host && text != "http://"+u.Host {
-		return invalid("url", "%.100q is not a valid node URL: use the form https://lisbon.example.com, without a path", text)
-	}
-	ip, err := netip.ParseAddr(u.Hostname())
-	if u.Scheme == "https" || strings.HasSuffix("."+u.Hostname(), ".localhost") || err == nil && ip.IsLoopback() {
-		return nil
-	}
-	return invalid("url", "%.100s would send tokens over the network unencrypted: use https", text)
 }
 
 func invalid(item, format string, args ...any) error {

@@ -112,20 +112,9 @@ func TestChange_RejectsInvalidInput(t *testing.T) {
 		{Services: map[Role]Service{Platform: {State: "up"}}},
 		{Services: map[Role]Service{Platform: {ShiftingIn, 101}}},
 	}
-	for _, url := range []string{
-		"lisbon:8400", "http://lisbon", "http://notlocalhost",
-		"https://a@b", "https://a/b", "https://a?b", "https://", "javascript:alert(1)",
-	} {
-		invalidChanges = append(invalidChanges, Change{URL: &url})
-	}
 	for i, c := range invalidChanges {
 		if _, err := c.Op(crm.RecordID{}, crm.Version{}); crm.CodeOf(err) != crm.CodeInvalid {
 			t.Errorf("change %d: got error %v, want code invalid", i, err)
-		}
-	}
-	for _, url := range []string{"https://lisbon.example.com:8443", "http://127.0.0.1:8400", "http://[::1]:1", "http://localhost"} {
-		if err := CheckURL(url); err != nil {
-			t.Error(err)
 		}
 	}
 }

@@ -94,13 +94,13 @@ func (f Fleet) CheckChange(n Node, c Change) error {
 	}
 	for _, role := range Roles {
 		canReplace := func(other Node) bool {
-			return other.Node != n.Node && other.URL != "" && other.Serves(role) && f.storesRecordsFor(other, n.ClientSite()) &&
+			return other.Node != n.Node && other.urlFrom(n) != "" && other.Serves(role) && f.storesRecordsFor(other, n.ClientSite()) &&
 				(role != Application || f.admitsUsersOf(other, n.Site)) // service accounts can use every node
 		}
 		if n.Serves(role) && (drains || c.Services[role].State == Off) && !slices.ContainsFunc(f.Nodes, canReplace) {
 			return guardError(n, "no other node could serve its %s clients: "+
 				"it needs that role, their territories and a URL, and must let their users sign in; "+
-				"use `tradepost node set NODE --url` or `tradepost site update SITE --signin-for`, or pass --force", role)
+				"start a master with --url, use `tradepost site update SITE --signin-for`, or pass --force", role)
 		}
 	}
 	if c.Restart != nil && !c.Restart.IsZero() {

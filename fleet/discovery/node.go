@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 )
 
 // A Node is the part of a node record that concerns serving clients. The zero value serves every role.
@@ -22,6 +23,8 @@ type Node struct {
 	Drain    Command
 	Restart  Command
 	Version  string // binary version that the node reported after its last restart command
+
+	RequestedURL string // a replica's new URL, until an admin approves it
 }
 
 // A Command is an admin's drain or restart command to a node, with the node's acknowledgment.
@@ -48,14 +51,15 @@ var serviceFields = map[Role]struct{ state, shifted crm.FieldID }{
 	Platform:    {crm.NodePlatform, crm.NodePlatformShifted},
 }
 
-// NodeOf decodes a node record. A URL that fails [CheckURL] is treated as empty.
+// NodeOf decodes a node record. An invalid URL is treated as empty.
 func NodeOf(rec *crm.Record) Node {
 	text := func(f crm.FieldID) string { return rec.Value(f).Str() }
 	n := Node{Record: rec.ID, Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), Site: text(crm.NodeSite), City: text(crm.NodeCity),
 		Master: text(crm.NodeRole) == "master", Removed: text(crm.NodeStatus) == "removed", Version: text(crm.NodeBinaryVersion), Services: map[Role]Service{}}
 	n.Voter = n.Master && text(crm.NodeSuffrage) != "nonvoter"
-	if url := text(crm.NodeURL); url != "" && CheckURL(url) == nil {
-		n.URL = url
+	n.URL, _ = nodeurl.Parse(text(crm.NodeURL))
+	if url, _ := nodeurl.Parse(text(crm.NodeRequestedURL)); url != n.URL && !n.Removed {
+		n.RequestedURL = url
 	}
 	for role, f := range serviceFields {
 		n.Services[role] = Service{cmp.Or(State(text(f.state)), On), int(min(max(rec.Value(f.shifted).Int(), 0), 100))}

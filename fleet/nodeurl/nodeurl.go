@@ -45,6 +45,12 @@ func Parse(text string) (string, error) {
 	return origin, nil
 }
 
+// Check returns the error of [Parse].
+func Check(text string) error {
+	_, err := Parse(text)
+	return err
+}
+
 var dnsNames = idna.New(idna.MapForLookup(), idna.BidiRule(), idna.VerifyDNSLength(true))
 
 func canonicalHost(u *url.URL) (host string, ok bool) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
 )
 
@@ -66,7 +67,7 @@ func (spec *Spec) adoptSite(s *Site, n planfile.Node) error {
 	if s.URL == "" {
 		return nil
 	}
-	return discovery.CheckURL(s.URL)
+	return nodeurl.Check(s.URL)
 }
 
 // nodeRole maps a role name in a spec to the corresponding node role.

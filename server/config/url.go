@@ -21,10 +21,10 @@ func (s *Settings) canonicalURL() string {
 	return url
 }
 
-// NodeURL returns the canonical URL at which users reach the node: the setting url, or else the address of the web
-// listener. It is "" if that address does not tell: behind a proxy, on all interfaces, or on port 0.
+// NodeURL returns the canonical URL at which users reach the node: the setting url, or else the address of a web
+// listener on loopback. It is "" if the listener does not tell: behind a proxy, on another interface, or on port 0.
 func (s *Settings) NodeURL() string {
-	if s.URL != "" || s.BehindProxy {
+	if s.URL != "" || s.BehindProxy || !s.listensOnLoopback() {
 		return s.canonicalURL()
 	}
 	scheme := "http://"

@@ -101,7 +101,7 @@ func (m *Member) open() (*server.Node, error) {
 	if err != nil {
 		return server.Open(settings, env) // fails with the usual explanation
 	}
-	if m.c.mail != nil {
+	if m.Role == auth.RoleMaster && !m.c.opts.Virtual && settings.URL == "" && !settings.BehindProxy {
 		settings.URL = "http://" + l.Addr().String()
 	}
 	n, openErr := server.Open(settings, env)

@@ -140,8 +140,8 @@ func (m *Member) URL() string {
 	return "http://" + n.HTTPAddr()
 }
 
-// publishURLs stores each node's URL in its node record. It does nothing while a rollout is adding nodes,
-// because those must not serve clients yet.
+// publishURLs stores the URLs that were unknown when the nodes joined. It does nothing while a rollout is adding
+// nodes, because those must not serve clients yet.
 func (c *Cluster) publishURLs(ctx context.Context) error {
 	urls := map[crm.NodeID]string{}
 	for _, m := range c.Members() {
@@ -159,11 +159,7 @@ func (c *Cluster) publishURLs(ctx context.Context) error {
 				return err
 			}
 			if n := discovery.NodeOf(rec); urls[n.Node] != "" && n.URL != urls[n.Node] {
-				op, err := discovery.Change{URL: new(urls[n.Node])}.Op(rec.ID, r.Version(rec))
-				if err != nil {
-					return err
-				}
-				ops = append(ops, op)
+				ops = append(ops, n.SetURLOp(r.Version(rec), urls[n.Node]))
 			}
 		}
 		return nil

@@ -31,9 +31,6 @@ func (s *Server) nodeRoutes() []route {
 	gossip := func(context.Context) (api.GossipStatus, error) { return c.Peering.Gossip(), nil }
 	certificates := func(context.Context) ([]api.Certificate, error) { return c.Peering.Certificates() }
 	rotateCertificate := func(x *exchange, _ app.None) error { return c.Peering.RotateCertificate(x.ctx()) }
-	approve := func(x *exchange, in fleet.Input[api.EnrollmentApproval]) error {
-		return fleet.ApproveEnrollment(x.ctx(), &x.call, in)
-	}
 	outbox := handleCall(s.outbox).onlyIf(c.Outbox != nil, "outbox", "a replica (masters commit edits immediately)")
 	checkStore := handleList(c.CheckIntegrity).
 		onlyIf(c.CheckIntegrity != nil, "check", "`tradepost node check --dir` on its data directory")
@@ -64,7 +61,7 @@ func (s *Server) nodeRoutes() []route {
 		newRoute("GET /api/v1/discovery", "discover", staff, app.AuditDenials,
 			handle(s.discover), "List the nodes that serve a site, nearest healthy node first", whileLocked),
 		newRoute("POST /api/v1/nodes/{node}/serve", "configure_node", admins, app.AuditAction,
-			handleCall(fleet.SetServices), "Set a node's client address and roles", idempotent),
+			handleCall(fleet.SetServices), "Set a node's roles", idempotent),
 		newRoute("POST /api/v1/nodes/{node}/drain", "drain_node", admins, app.AuditAction,
 			handleCall(fleet.Drain), "Drain a node: send its clients to other nodes", idempotent),
 		newRoute("POST /api/v1/nodes/{node}/resume", "resume_node", admins, app.AuditAction,
@@ -82,8 +79,8 @@ func (s *Server) nodeRoutes() []route {
 			handleCall(c.Fleet.ExtensionCode),
 			"Get a code that extends the lease of an offline replica, at a master; requires the Tradepost-Reason header",
 			needsRecentLogin),
-		newRoute("POST /api/v1/nodes/{node}/approve", "approve_enrollment", admins, app.AuditAction,
-			handleNoResult(approve), "Let a replica replace its expired certificate, at a master", needsRecentLogin),
+		newRoute("POST /api/v1/nodes/{node}/approve", "approve_node", admins, app.AuditAction,
+			handleCall(fleet.Approve), "Approve a replica's new URL or certificate, at a master", needsRecentLogin),
 		newRoute("POST /api/v1/nodes", "add_node", admins, app.AuditAction,
 			handleCall(c.Fleet.AddNode), "Create the join token of a new node, and its site, at a master", created, needsRecentLogin),
 		newRoute("GET /api/v1/tokens", "list_join_tokens", admins, app.AuditRead,

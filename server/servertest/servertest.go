@@ -36,6 +36,11 @@ func WithEnv(env config.Env) Option {
 	return func(_ *config.Settings, e *config.Env) { *e = env }
 }
 
+// WithURL sets a node's URL. The node still listens on loopback, as it would behind a reverse proxy.
+func WithURL(url string) Option {
+	return func(s *config.Settings, _ *config.Env) { s.URL = url }
+}
+
 // Env returns the default environment of a node. It discards logs, keeps files small and hashes passwords cheaply.
 // In real time, it also reconnects and starts queued jobs sooner.
 func Env() config.Env {

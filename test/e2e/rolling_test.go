@@ -102,9 +102,6 @@ func newRollingCluster(ctx context.Context, t *testing.T) *rollingCluster {
 	})
 	must(t, err)
 	r.nodes = slices.Concat(r.Masters, r.Replicas)
-	for i, p := range r.nodes {
-		r.runCLI(ctx, t, fmt.Sprintf("node set %d --url http://%s", i+1, p.httpAddr))
-	}
 	return r
 }
 

@@ -43,7 +43,7 @@ test("head office approves a branch whose certificate has expired", async ({ bro
   const clerk = await signIn(browser, branch.node, "sales@example.com");
   const banner = clerk.getByText("ask an administrator to approve the code");
   const [code = "no code"] = (await banner.textContent())?.match(/\d{4}-\d{4}/) ?? [];
-  await expect(cluster.run("hq", "operator", "cert", "approve", "lisbon", "1")).rejects.toThrow("another code");
+  await expect(cluster.run("hq", "node", "approve", "lisbon", "1")).rejects.toThrow("another code");
 
   await admin.goto("/app/fleet");
   await admin.getByText(code).waitFor();

@@ -61,7 +61,7 @@ func (ev stepEval) destinationProblem(roles ...discovery.Role) string {
 			case problem != "":
 				return problem
 			case n.URL == "":
-				return fmt.Sprintf("clients cannot be sent to %s: set its URL with `tradepost node set %d --url`", site, n.Node)
+				return fmt.Sprintf("clients cannot be sent to %s: start it with --url and, for a branch, run `tradepost node approve %d`", site, n.Node)
 			case !n.Serves(role) || !ev.health.NodeStatus[n.Node].Ready:
 				return fmt.Sprintf("%s does not serve %s: see `tradepost node status %d`", site, role, n.Node)
 			}

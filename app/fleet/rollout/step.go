@@ -132,7 +132,7 @@ func (ev stepEval) add() stepResult {
 	case !slices.ContainsFunc(discovery.Roles, ev.node.Serves):
 		return stepResult{}
 	}
-	c := discovery.Change{URL: new(cmp.Or(ev.node.URL, ev.Plan.Move.Hosts[ev.step.Site].URL)), Services: map[discovery.Role]discovery.Service{}}
+	c := discovery.Change{Services: map[discovery.Role]discovery.Service{}}
 	for _, role := range discovery.Roles {
 		c.Services[role] = discovery.Service{State: discovery.Off}
 	}
@@ -223,9 +223,7 @@ func (ev stepEval) start() stepResult {
 	if ev.node.Services[ev.role()].State != discovery.Off {
 		return stepResult{}
 	}
-	c := ev.serviceChange(discovery.Service{State: discovery.ShiftingIn})
-	c.URL = new(cmp.Or(ev.node.URL, ev.Plan.Move.Hosts[ev.step.Site].URL))
-	return ev.changeNode(ev.node, c)
+	return ev.changeNode(ev.node, ev.serviceChange(discovery.Service{State: discovery.ShiftingIn}))
 }
 
 func (ev stepEval) shift() stepResult {
@@ -281,7 +279,7 @@ func (ev stepEval) takeOutOfService(c discovery.Change) stepResult {
 		return pause("%s", problem)
 	}
 	if ev.fleet.CheckChange(ev.node, c) != nil {
-		return pause("no other node could serve the clients of %s: set the URL of a master that has their role with `tradepost node set NODE --url`, "+
+		return pause("no other node could serve the clients of %s: start a master that has their role with --url, "+
 			"or let its users sign in at another branch with `tradepost site update SITE --signin-for`", ev.step.Site)
 	}
 	return ev.changeNode(ev.node, c)

@@ -43,7 +43,6 @@ async function countNamed(name: string): Promise<number> {
 describe("Client", { timeout: 240_000 }, () => {
   after(stop);
   before(async () => {
-    await cli("node", "set", "1", "--url", master); // the demo may not have done so yet
     apiKey = await cli("user", "service-account", "add", "shop", "--role", "admin");
     await connect({ token: branchToken }).accounts.page({ consistency: "leader" }); // the branch now has the key
   });

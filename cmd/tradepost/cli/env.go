@@ -21,7 +21,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 )
 
 // discoveryTTL is how long commands reuse the cached list of nodes.
@@ -50,7 +50,7 @@ func newFailover(c *Env, addr, token string) *client.Failover {
 func splitTokens(text string) (mainToken string, otherTokens map[string]string) {
 	otherTokens = map[string]string{}
 	for line := range strings.Lines(text) {
-		if words := strings.Fields(line); len(words) == 2 && discovery.CheckURL(words[0]) == nil {
+		if words := strings.Fields(line); len(words) == 2 && nodeurl.Check(words[0]) == nil {
 			otherTokens[words[0]] = words[1]
 		} else {
 			mainToken += line

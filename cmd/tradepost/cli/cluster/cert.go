@@ -15,7 +15,7 @@ import (
 )
 
 func certCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "cert", Short: "Manage cluster certificates"}, certList(c), certRotate(c), certApprove(c))
+	return cli.CommandGroup(&cobra.Command{Use: "cert", Short: "Manage cluster certificates"}, certList(c), certRotate(c))
 }
 
 func certList(c *cli.Env) *cobra.Command {
@@ -42,7 +42,7 @@ node last reported. A master also names the branches that wait for approval.`,
 		for _, n := range nodes {
 			if e := n.Enrollment; e != nil {
 				waiting = true
-				c.Note("%s waits for approval. If the branch shows the same code, run `tradepost operator cert approve %d %s`.", n.Site, n.Node, e.Code)
+				c.Note("%s waits for approval. If the branch shows the same code, run `tradepost node approve %d %s`.", n.Site, n.Node, e.Code)
 			}
 			if !n.Self && n.Status != "removed" {
 				expiresAt := cmp.Or(n.Health, &api.NodeHealth{}).CertificateExpiresAt
@@ -95,31 +95,6 @@ drain the node and replace it. That is the only way to revoke the old certificat
 				return err
 			}
 			return printCertificates(c, slices.DeleteFunc(certs, func(x api.Certificate) bool { return x.Kind != "node" }))
-		}),
-	}
-}
-
-func certApprove(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:   "approve NODE CODE",
-		Short: "Let a branch replace its expired certificate",
-		Long: `Approve the request of a branch whose certificate has expired. Run this against a master.
-First call the branch, and ask for the code on its sign-in page.
-
-The branch reconnects without a restart, and sends its unsent edits.`,
-		Example:           `  tradepost operator cert approve lisbon 4821-0937`,
-		Args:              cli.WantArgs("NODE", "CODE"),
-		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
-		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-			node, err := cli.ResolveNode(ctx, c, args[0])
-			if err != nil {
-				return err
-			}
-			if err := cl.Certificates().Approve(ctx, node, args[1]); err != nil {
-				return err
-			}
-			c.Note("Approved. The branch reconnects within a few minutes.")
-			return nil
 		}),
 	}
 }

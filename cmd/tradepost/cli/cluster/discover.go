@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -44,7 +43,7 @@ docs/operations/cluster.md.`,
 			return err
 		}
 		if slices.ContainsFunc(d.Nodes, func(e discovery.Endpoint) bool { return e.URL == "" }) {
-			c.Note("Nodes without a URL receive no clients. Set one with `tradepost node set NODE --url https://…`.")
+			c.Note("Nodes without a URL receive no clients. Start them with --url.")
 		}
 		return c.Print(cli.NewDetail(d), endpointGrid(d.Nodes).Render)
 	}
@@ -69,31 +68,24 @@ func endpointGrid(nodes []discovery.Endpoint) *cli.Grid {
 }
 
 func nodeSet(c *cli.Env) *cobra.Command {
-	var url string
 	var start, stop []string
 	change := api.NodeChange{Services: map[discovery.Role]discovery.Service{}}
 	cmd := &cobra.Command{
 		Use:   "set NODE",
-		Short: "Set a node's client URL and start or stop its services",
-		Long: `Set the URL that clients use to reach a node, or start and stop its services without a
-restart. The application service serves the web app and the customer portal, and the
-platform service serves the API. Clients send their tokens to this URL, so only an admin
-can set it; a node cannot set its own. Run this command against a master.`,
-		Example: `  tradepost node set 4 --url https://lisbon.example.com
-  tradepost node set 2 --stop application`,
+		Short: "Start or stop a node's services",
+		Long: `Start or stop a node's services without a restart. The application service serves the web
+app and the customer portal, and the platform service serves the API. Run this command
+against a master.`,
+		Example:           `  tradepost node set 2 --stop application`,
 		Args:              cli.WantArgs("NODE"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 	}
 	f := cmd.Flags()
-	f.StringVar(&url, "url", "", `URL for clients, such as https://lisbon.example.com; "" removes it`)
 	f.StringSliceVar(&start, "start", nil, "service to start: application (the web app and customer portal) or platform (the API)")
 	f.StringSliceVar(&stop, "stop", nil, "service to stop: application (the web app and customer portal) or platform (the API)")
 	f.BoolVar(&change.Force, "force", false, "stop a service even if no other node can serve its clients")
-	cmd.MarkFlagsOneRequired("url", "start", "stop")
+	cmd.MarkFlagsOneRequired("start", "stop")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if f.Changed("url") {
-			change.URL = new(strings.TrimSuffix(url, "/"))
-		}
 		for _, role := range start {
 			change.Services[discovery.Role(role)] = discovery.Service{State: discovery.On}
 		}

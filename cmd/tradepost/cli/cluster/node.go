@@ -46,7 +46,7 @@ master for this. If it gets no answer, the status of the other nodes is unknown.
 	}
 	return cli.CommandGroup(&cobra.Command{Use: "node", Short: "Manage nodes"},
 		listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
-		nodeAdd(c), nodeRemove(c), nodePromote(c), nodeDemote(c), nodeThaw(c), nodeLease(c), nodeDecommission(c))
+		nodeAdd(c), nodeRemove(c), nodePromote(c), nodeDemote(c), nodeApprove(c), nodeThaw(c), nodeLease(c), nodeDecommission(c))
 }
 
 // nodeNotes returns advice on the nodes that need attention.
@@ -56,6 +56,10 @@ func nodeNotes(nodes []api.Node) (notes []string) {
 	for _, n := range nodes {
 		if n.Protocol != 0 && n.Protocol < maxProtocol { // 0: a new node has not reported its version yet
 			notes = append(notes, fmt.Sprintf("Node %d at %s runs an older version than other nodes. Upgrade it.", n.Node, n.Site))
+		}
+		if n.RequestedURL != "" {
+			notes = append(notes, fmt.Sprintf("Node %d at %s asks for the URL %s. If that is correct, run `tradepost node approve %[1]d`.",
+				n.Node, n.Site, n.RequestedURL))
 		}
 		if n.FrozenReason != "" {
 			notes = append(notes, fmt.Sprintf("Node %d at %s is frozen and its edits are pending. "+

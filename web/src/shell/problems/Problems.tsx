@@ -34,6 +34,7 @@ const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
       "This server cannot sync, because head office does not recognize it. Your work is kept. Ask head office to import the second copy.",
     ),
   node_removed: Removed,
+  url_unapproved: () => i18n.t("This server has a new address. Ask head office to approve it. You can keep working."),
   second_copy_failed: SecondCopyProblem,
   second_copy_same_disk: SecondCopyProblem,
   second_copy_other: OtherCopyProblem,
