@@ -4,8 +4,8 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // membershipCommands holds, for each entity that defines the cluster's membership, the commands that change it.
 var membershipCommands = map[crm.EntityID]string{
-	crm.EntityNode: "`tradepost node remove` for a replica, `tradepost operator raft remove-peer` for a master, " +
-		"`tradepost node set` for addresses and roles, or `tradepost plan` for rollouts",
+	crm.EntityNode: "`tradepost node remove`, `tradepost node approve` for a URL, " +
+		"`tradepost node set` for roles, or `tradepost plan` for rollouts",
 	crm.EntitySite: "`tradepost site add`, `tradepost site update`, `tradepost site lease`, `tradepost site remove`, " +
 		"`tradepost territory grant` or `tradepost territory revoke`",
 	crm.EntityTerritory: "`tradepost territory add` or `tradepost territory rename`",

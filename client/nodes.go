@@ -81,11 +81,10 @@ func (n Nodes) Thaw(ctx context.Context, id crm.NodeID) error {
 	return err
 }
 
-// RemoveReplica permanently removes a replica. The error has code guard_failed if the node is a master or was
-// already removed.
-func (n Nodes) RemoveReplica(ctx context.Context, id crm.NodeID, w Wait) (EditResult, error) {
-	q := request{method: "POST", path: path("nodes", strconv.FormatUint(uint64(id), 10), "remove"), query: w.query()}
-	return n.c.edit(ctx, q)
+// Remove permanently removes a node, and summarizes the data on its disk. Call it on a master. The error has code
+// guard_failed if no healthy quorum would remain, if a replica is not drained, or if the node was already removed.
+func (n Nodes) Remove(ctx context.Context, id crm.NodeID, how api.NodeRemoval) (api.NodeHoldings, error) {
+	return fetch[api.NodeHoldings](ctx, n.c, request{method: "POST", path: path("nodes", fmt.Sprint(id), "remove"), body: how})
 }
 
 // Holdings summarizes the data on a replica's disk.

@@ -14,12 +14,6 @@ func (r Raft) Peers(ctx context.Context) ([]api.Peer, error) {
 	return getItems[api.Peer](ctx, r.c, request{method: "GET", path: path("raft", "peers")})
 }
 
-// RemovePeer removes a server from Raft.
-func (r Raft) RemovePeer(ctx context.Context, id string) error {
-	_, err := r.c.do(ctx, request{method: "DELETE", path: path("raft", "peers", id)}, nil)
-	return err
-}
-
 // TransferLeader transfers leadership to a server. If to is "", Raft chooses one.
 func (r Raft) TransferLeader(ctx context.Context, to string) error {
 	q := request{method: "POST", path: path("raft", "peers", "transfer"), body: map[string]string{"to": to}}

@@ -149,7 +149,7 @@ func TestJoin_AMasterBecomesAVoterAndLeaves(t *testing.T) {
 		if got, want := other.raftNode.Head(), m.raftNode.Head(); got != want {
 			t.Errorf("the second master is at %d, the first at %d", got, want)
 		}
-		err := m.RemovePeer(t.Context(), "node-2")
+		err := m.RemoveMaster(t.Context(), "admin", 2)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -157,8 +157,7 @@ func TestJoin_AMasterBecomesAVoterAndLeaves(t *testing.T) {
 		if err != nil || len(peers) != 1 {
 			t.Errorf("peers %v, %v", peers, err)
 		}
-		wantCode(t, m.RemovePeer(t.Context(), "1"), crm.CodeForbidden)
-		wantCode(t, m.RemovePeer(t.Context(), "x"), crm.CodeInvalid)
+		wantCode(t, m.RemoveMaster(t.Context(), "admin", 1), crm.CodeForbidden)
 	})
 }
 

@@ -13,23 +13,16 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// RemovePeer calls RemoveNode for the master with the given ID. The error has code guard_failed if no
+// RemoveMaster calls RemoveNode for a master. The error has code guard_failed if no
 // healthy quorum would remain. Without a leader it returns the error from Health.
-func (m *membership) RemovePeer(ctx context.Context, id string) error {
-	n, err := parsePeer("remove master", id)
-	if err != nil {
-		return err
-	}
-	if info, ok := m.nodeInfo(n); ok && info.Role != auth.RoleMaster {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "remove master", Item: id, Message: "the node is a replica; use `tradepost node remove`"}
-	}
+func (m *membership) RemoveMaster(ctx context.Context, actor string, n crm.NodeID) error {
 	if _, err := m.checkRemovable(n); err != nil {
 		return err
 	}
 	if err := m.checkCanLeave(ctx, n); err != nil {
 		return err
 	}
-	return m.RemoveNode(ctx, "admin", n)
+	return m.RemoveNode(ctx, actor, n)
 }
 
 // checkCanLeave checks that the cluster keeps a healthy quorum without n. It waits for a leader, as the

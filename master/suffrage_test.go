@@ -11,7 +11,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/upgrade"
 	"github.com/tradepost-crm/tradepost/master/autopilot"
-	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
@@ -57,7 +56,7 @@ func TestSuffrage_NeverBelowQuorum(t *testing.T) {
 		r.awaitHealth("the failure to be detected", func(s api.AutopilotState) bool { return !s.Healthy && s.FailureTolerance == 0 })
 		other := r.follower()
 		wantCode(t, other.Demote(ctx, "boss", other.node), crm.CodeGuard)
-		wantCode(t, other.RemovePeer(ctx, string(raftnode.ServerID(other.node))), crm.CodeGuard)
+		wantCode(t, other.RemoveMaster(ctx, "admin", other.node), crm.CodeGuard)
 
 		info, _ := other.nodeInfo(other.node)
 		r.commit(other, edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeSuffrage, crm.ChoiceValue("nonvoter")))
@@ -69,12 +68,12 @@ func TestSuffrage_NeverBelowQuorum(t *testing.T) {
 
 // No health report is available during an election. That must not allow removing one of the two remaining
 // masters.
-func TestRemovePeer_DuringAnElection(t *testing.T) {
+func TestRemoveMaster_DuringAnElection(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		r.awaitHealth("three voters", tolerates(1))
 		follower := r.follower()
 		r.kill(r.leader())
-		wantCode(t, follower.RemovePeer(t.Context(), string(raftnode.ServerID(follower.node))), crm.CodeGuard)
+		wantCode(t, follower.RemoveMaster(t.Context(), "admin", follower.node), crm.CodeGuard)
 		r.commit(follower, createAccount(newID(), "the quorum stands", "north"))
 	})
 }

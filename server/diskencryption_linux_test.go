@@ -246,7 +246,7 @@ func TestDiskEncryption(t *testing.T) {
 
 	number, err := strconv.Atoi(nodes.Items[0].Text("number"))
 	must(t, err)
-	_, err = master.Client.Nodes().RemoveReplica(ctx, crm.NodeID(number), client.Wait(api.MaxWait))
+	_, err = master.Client.Nodes().Remove(ctx, crm.NodeID(number), api.NodeRemoval{Force: true})
 	must(t, err)
 	if err := diskcrypt.Unlock(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "removed") {
 		t.Errorf("unlock a removed node: got %v, want unavailable", err)

@@ -46,12 +46,14 @@ func testMembershipNoRecordEdits(t *testing.T) {
 
 	_, err := branch.Client.Sites().Update(ctx, "lisbon", api.SiteChange{Revoke: []string{"iberia"}}, 0)
 	servertest.WantCode(t, err, crm.CodeForbidden)
-	_, err = branch.Client.Nodes().RemoveReplica(ctx, branch.Identity().Node, 0)
+	_, err = branch.Client.Nodes().Remove(ctx, branch.Identity().Node, api.NodeRemoval{Force: true})
 	servertest.WantCode(t, err, crm.CodeForbidden)
 	_, err = master.Client.Sites().Update(ctx, "lisbon", api.SiteChange{Grant: []string{"headoffice"}}, 0)
 	servertest.WantCode(t, err, crm.CodeInvalid)
-	_, err = master.Client.Nodes().RemoveReplica(ctx, master.Identity().Node, 0)
+	_, err = master.Client.Nodes().Remove(ctx, master.Identity().Node, api.NodeRemoval{Force: true})
+	servertest.WantCode(t, err, crm.CodeForbidden)
+	_, err = master.Client.Nodes().Remove(ctx, branch.Identity().Node, api.NodeRemoval{})
 	servertest.WantCode(t, err, crm.CodeGuard)
-	_, err = master.Client.Nodes().RemoveReplica(ctx, branch.Identity().Node, 0)
+	_, err = master.Client.Nodes().Remove(ctx, branch.Identity().Node, api.NodeRemoval{Force: true})
 	must(t, err)
 }

@@ -96,14 +96,14 @@ func (n *Node) apiConfig() httpapi.Config {
 		c.Unlocker = &n.sealedKeys
 		return c
 	}
-	c.Fleet.CA = n.master.CA()
+	c.Fleet.CA, c.Fleet.RemoveMaster = n.master.CA(), n.master.RemoveMaster
 	c.Masters = operator{n.master, n}
 	c.Tunnels = n.tunnels
 	c.Recovery = n.dataRecovery()
 	c.Fleet.NewJoinToken, c.Thaw = n.newJoinToken, n.master.Thaw
 	c.Backups = &httpapi.Backups{Write: n.WriteSnapshot, Announce: n.announceBackup, Scheduler: n.backups}
 	c.Backups.Import = secondcopy.Importer{App: n.app, Master: n.master, Audit: n.auditArchive}.Import
-	c.Peers = &httpapi.Peers{List: n.peers, Remove: n.master.RemovePeer, TransferLeadership: n.master.TransferLeader}
+	c.Peers = &httpapi.Peers{List: n.peers, TransferLeadership: n.master.TransferLeader}
 	return c
 }
 

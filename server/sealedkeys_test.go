@@ -263,7 +263,7 @@ func TestSealedKeys_FollowUsersErasuresAndRemoval(t *testing.T) {
 
 		branch.Reconnect(t)
 		branch.Sync(t, hq)
-		_, err = hq.Client.Nodes().RemoveReplica(ctx, branch.Identity().Node, servertest.WaitCommitted)
+		_, err = hq.Client.Nodes().Remove(ctx, branch.Identity().Node, api.NodeRemoval{Force: true})
 		must(t, err)
 		servertest.Eventually(t, func() error {
 			if !datadir.Missing(branch.Settings.Path(keystore.File)) {

@@ -15,7 +15,7 @@ func (k fileKind) remedy() string {
 			"run `tradepost node check` to see what is affected, " + crm.ReplaceNodeAdvice
 	}
 	return "on a replica, stop the node and delete the file: it will be rebuilt from the masters; " +
-		"on a master, remove the node by running `tradepost operator raft remove-peer` on another master, " +
+		"on a master, remove the node by running `tradepost node remove` on another master, " +
 		"then rejoin from a new directory; " +
 		"restore a backup if this is the only master, or if the masters have lost quorum (docs/operations/backup.md)"
 }

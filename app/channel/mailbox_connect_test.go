@@ -197,7 +197,7 @@ func TestConnection_PasswordAtABranch(t *testing.T) {
 	c.awaitProblem("")
 	servertest.WantNoLeaks(t, c.branch.Settings.Dir, c.mail.Password)
 
-	c.want("")(c.hq.Client.Nodes().RemoveReplica(ctx, c.branch.Identity().Node, 0))
+	c.want("")(c.hq.Client.Nodes().Remove(ctx, c.branch.Identity().Node, api.NodeRemoval{Force: true}))
 	if box, err := c.hq.Client.Mailboxes().Get(ctx, branchUser); err != nil || box.Connection.IMAP != "" {
 		t.Errorf("got %+v, %v, want the servers of the removed branch to be withheld", box.Connection, err)
 	}

@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -115,26 +114,6 @@ func RenameTerritory(ctx context.Context, c *app.Call, in RenameTerritoryInput) 
 			return nil, err
 		}
 		return []crm.Op{opOn(territory, crm.OpPatch, crm.Input{Field: crm.TerritoryName, Value: crm.TextValue(in.Body.Name)})}, nil
-	})
-}
-
-// RemoveReplica permanently removes a replica. The error has crm.CodeGuard if the node was already removed, or
-// is a master. Masters must be removed through Raft, which protects the quorum.
-func RemoveReplica(ctx context.Context, c *app.Call, in Node) (app.Written, error) {
-	return changeMembership(ctx, c, "node.remove", func(rd *app.Reader) ([]crm.Op, error) {
-		node, err := findNode(rd, in.Node)
-		switch {
-		case err != nil:
-			return nil, err
-		case node.Value(crm.NodeStatus).Str() == "removed":
-			return nil, &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprint(in.Node), Message: "the node was already removed"}
-		case node.Value(crm.NodeRole).Str() == "master" && c.Tenant:
-			return nil, c.RequireProvider()
-		case node.Value(crm.NodeRole).Str() == "master":
-			message := fmt.Sprintf("the node is a master; remove it with `tradepost operator raft remove-peer node-%d`", in.Node)
-			return nil, &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprint(in.Node), Message: message}
-		}
-		return []crm.Op{opOn(node, crm.OpPatch, crm.Input{Field: crm.NodeStatus, Value: crm.ChoiceValue("removed")})}, nil
 	})
 }
 

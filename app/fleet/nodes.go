@@ -41,6 +41,8 @@ type Service struct {
 	Members func(ctx context.Context) ([]Member, error)
 	// Hints returns the health and distance of the nodes for a client at a site. It may be nil.
 	Hints func(fleet discovery.Fleet, site string) map[crm.NodeID]discovery.Hint
+	// RemoveMaster removes a master if a healthy quorum remains. It is nil on a replica.
+	RemoveMaster func(ctx context.Context, actor string, n crm.NodeID) error
 	// CA issues extension codes. It is nil on a replica.
 	CA *auth.CA
 	// NewJoinToken returns a token, and the op that makes it valid. It is nil on a replica.

@@ -211,7 +211,7 @@ var Catalog = []Group{
 		{"locked", 503, ExitFailed, "Another process is using the data directory.",
 			"Stop that process, or use another directory."},
 		{"quarantined", 0, ExitFailed, "The master's files are missing, corrupt or different from the other masters'.",
-			"Keep the directory for diagnosis. Remove the master with `tradepost operator raft remove-peer`, and join a new one with an empty directory."},
+			"Keep the directory for diagnosis. Remove the master with `tradepost node remove`, and join a new one with an empty directory."},
 		{"preflight_failed", 0, ExitFailed, "The machine failed a preflight check.",
 			"Follow the advice under each failed check."},
 	}},

@@ -165,16 +165,28 @@ func TestGrants(t *testing.T) {
 	}
 }
 
+func TestNodeRemove_DrainsAConnectedBranch(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := servertest.NewPair(t)
+		branch.Create(t, "account", api.Fields{"name": "Last edit"})
+		mustRun(t, targetOf(hq), "node", "remove", "lisbon", "--yes")
+		wantContains(t, mustRun(t, targetOf(hq), "record", "list", "account"), "Last edit")
+	})
+}
+
 func TestNodeRemove(t *testing.T) {
 	t.Parallel()
 	d := newTestNode(t)
 	d.addStoppedBranch()
-	mustRun(t, d, "node", "remove", "2", "--yes")
+	if r := tradepost(t, d, "", "node", "remove", "2"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "portal passwords") {
+		t.Errorf("got %+v, want the effects and a request to confirm", r)
+	}
+	mustRun(t, d, "node", "remove", "2", "--force", "--yes")
 	wantContains(t, mustRun(t, d, "node", "list"), "removed")
 	if r := tradepost(t, d, "", "node", "remove", "2", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "already removed") {
 		t.Errorf("remove an already removed node: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "node", "remove", "1", "--yes"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "remove-peer node-1") {
+	if r := tradepost(t, d, "", "node", "remove", "1", "--yes"); r.code == cli.ExitOK || !strings.Contains(r.stderr, "only voter") {
 		t.Errorf("remove a master: exit %d\n%s", r.code, r.stderr)
 	}
 }
@@ -316,7 +328,7 @@ func TestRaftCommands(t *testing.T) {
 		d, third := targetOf(masters.Nodes[0]), masters.Settings[2].Listen.Raft
 		wantContains(t, mustRun(t, d, "operator", "raft", "list-peers"), third, "voter")
 		masters.Nodes[2].Stop()
-		mustRun(t, d, "operator", "raft", "remove-peer", "node-3", "--yes")
+		mustRun(t, d, "node", "remove", "node-3", "--yes")
 		if out := mustRun(t, d, "operator", "raft", "list-peers"); strings.Contains(out, third) {
 			t.Errorf("the removed master is still listed:\n%s", out)
 		}

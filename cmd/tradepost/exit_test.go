@@ -66,7 +66,6 @@ func TestUsageErrors(t *testing.T) {
 		{"record search acme --limit 0", "--limit"},
 		{"record search acme --limit 101", "--limit"},
 		{"node remove seven", "no node has this number"},
-		{"node remove 7", "--yes"},
 		{"node remove 7 --yes", "no such node"},
 		{"record create account created_at=2026-01-01", "set by the system"},
 		{"record create account billing_address.town=Oslo", `no part "town"`},

@@ -20,7 +20,7 @@ func TestKeys(t *testing.T) {
 	wantContains(t, mustRun(t, d, "operator", "key", "status"), key.Recipient().String())
 }
 
-func TestNodeDecommission(t *testing.T) {
+func TestNodeRemove_ReportsData(t *testing.T) {
 	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "name=Acme", "external_id=A")
@@ -29,15 +29,15 @@ func TestNodeDecommission(t *testing.T) {
 	mustRun(t, d, "site", "add", "lisbon", "--territories", "iberia,nordic")
 	d.AddPusher(t, "lisbon")
 	mustRun(t, d, "territory", "revoke", "lisbon", "nordic", "--yes") // the node has not received this change
-	if r := tradepost(t, d, "", "node", "decommission", "2", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "tradepost node drain 2") {
-		t.Errorf("decommission an undrained node: got %+v, want a drain hint", r)
+	if r := tradepost(t, d, "", "node", "remove", "2", "--deadline", "1ms", "--yes"); r.code == cli.ExitOK {
+		t.Errorf("remove an undrained node: got %+v, want an error", r)
 	}
-	wantContains(t, mustRun(t, d, "node", "decommission", "2", "--force", "--yes"), "certificate is no longer accepted")
-	if r := tradepost(t, d, "", "node", "decommission", "2", "--force", "--yes"); r.code == cli.ExitOK {
-		t.Errorf("second decommission succeeded, want an error: %s", r.stdout)
+	wantContains(t, mustRun(t, d, "node", "remove", "2", "--force", "--yes"), "certificate is no longer accepted")
+	if r := tradepost(t, d, "", "node", "remove", "2", "--force", "--yes"); r.code == cli.ExitOK {
+		t.Errorf("second removal succeeded, want an error: %s", r.stdout)
 	}
 	// The theft is discovered after the removal.
-	wantContains(t, mustRun(t, d, "node", "decommission", "2", "--stolen", "--yes"),
+	wantContains(t, mustRun(t, d, "node", "remove", "2", "--stolen", "--yes"),
 		"certificate is no longer accepted", "lisbon", "iberia, nordic", "new password", "audit query --node")
 	wantContains(t, mustRun(t, d, "node", "list"), "removed")
 	wantContains(t, mustRun(t, d, "operator", "key", "status"), "UTC  pending")

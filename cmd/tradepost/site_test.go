@@ -18,7 +18,7 @@ func TestSiteRemove_RefusedWhileInUse(t *testing.T) {
 	mustRun(t, d, "sales", "allocation", "set", "lisbon", "T1", "5")
 	allocation := strings.Fields(mustRun(t, d, "record", "list", "allocation", "--fields", "site"))
 	for _, step := range []struct{ use, remedy string }{
-		{"1 node", "node remove lisbon --yes"},
+		{"1 node", "node remove lisbon --force --yes"},
 		{"1 user", "user edit bo@example.com --site hq"},
 		{"1 service account", "record delete service_account erp --yes"},
 		{"1 allocation", "record delete allocation " + allocation[2] + " --yes"},

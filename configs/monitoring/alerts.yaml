@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is down or unreachable"
           impact: "Users of this node must work at another node over the WAN, or cannot work. If the site has only lost its WAN connection, they keep working offline."
-          description: "For a branch, ask the site whether the app works: an offline branch cannot be scraped either. Otherwise check the end of the node's log. A master exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost operator raft remove-peer`, and join a new one."
+          description: "For a branch, ask the site whether the app works: an offline branch cannot be scraped either. Otherwise check the end of the node's log. A master exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost node remove`, and join a new one."
       - alert: CertRenewalFailing
         expr: tradepost_cert_expiry_timestamp_seconds{kind="node"} - time() < 60 * 86400
         labels: {severity: ticket}
@@ -284,7 +284,7 @@ groups:
         annotations:
           summary: "The masters' state hashes do not match"
           impact: "The cluster tolerates one failure fewer. Replicas that the diverged master served may need to repair themselves."
-          description: "The diverged master stops and keeps its files (`quarantined`); the others continue. Find the cause: disk, memory or a bug. Remove the master with `tradepost operator raft remove-peer` and join a new one."
+          description: "The diverged master stops and keeps its files (`quarantined`); the others continue. Find the cause: disk, memory or a bug. Remove the master with `tradepost node remove` and join a new one."
       - alert: StateDiverged
         expr: increase(tradepost_state_hash_mismatch_total[10m]) > 0 and on (instance) last_over_time(tradepost_node_info{role="replica"}[10m])
         labels: {severity: page}

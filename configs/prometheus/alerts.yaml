@@ -7,7 +7,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          description: 'For a branch, ask the site whether the app works: an offline branch cannot be scraped either. Otherwise check the end of the node''s log. A master exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost operator raft remove-peer`, and join a new one.'
+          description: 'For a branch, ask the site whether the app works: an offline branch cannot be scraped either. Otherwise check the end of the node''s log. A master exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost node remove`, and join a new one.'
           impact: Users of this node must work at another node over the WAN, or cannot work. If the site has only lost its WAN connection, they keep working offline.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#nodedown
           summary: '{{ $labels.instance }} is down or unreachable'
@@ -406,7 +406,7 @@ groups:
             and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: page}
         annotations:
-          description: 'The diverged master stops and keeps its files (`quarantined`); the others continue. Find the cause: disk, memory or a bug. Remove the master with `tradepost operator raft remove-peer` and join a new one.'
+          description: 'The diverged master stops and keeps its files (`quarantined`); the others continue. Find the cause: disk, memory or a bug. Remove the master with `tradepost node remove` and join a new one.'
           impact: The cluster tolerates one failure fewer. Replicas that the diverged master served may need to repair themselves.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#mastersdiverged
           summary: The masters' state hashes do not match

@@ -15,7 +15,7 @@ import (
 // field. Join tokens do so too, but siteUses checks them separately. Orders and returns are not listed,
 // because they keep the site name only as history.
 var siteReferences = []struct{ entity, noun, remedy string }{
-	{"node", "node", "`tradepost node remove`, or `tradepost operator raft remove-peer` for a master"},
+	{"node", "node", "`tradepost node remove`"},
 	{"user", "user", "`tradepost user edit EMAIL --site OTHER`"},
 	{"service_account", "service account", "`tradepost record delete service_account`"},
 	{"allocation", "allocation", "`tradepost record delete allocation ID`"},

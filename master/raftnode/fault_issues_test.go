@@ -101,7 +101,7 @@ func (g *faultGroup) wantQuarantined(n int) {
 	l.host = l.host.Revive()
 	for range 2 {
 		_, err := Open(g.config(l))
-		if crm.CodeOf(err) != CodeQuarantined || !strings.Contains(err.Error(), fmt.Sprintf("operator raft remove-peer %s`", ServerID(crm.NodeID(n)))) {
+		if crm.CodeOf(err) != CodeQuarantined || !strings.Contains(err.Error(), fmt.Sprintf("node remove %s`", ServerID(crm.NodeID(n)))) {
 			g.t.Errorf("restart of master %d: got %v, want a quarantine error", n, err)
 		}
 	}

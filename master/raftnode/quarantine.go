@@ -73,7 +73,7 @@ func (rn *Node) withAdvice(err error) error {
 }
 
 func (rn *Node) quarantineAdvice() string {
-	return fmt.Sprintf("keep %s for diagnosis, run `tradepost operator raft remove-peer %s` on another master, "+
+	return fmt.Sprintf("keep %s for diagnosis, run `tradepost node remove %s` on another master, "+
 		"and join a new master with an empty data directory; if there is no other master, restore a backup",
 		rn.cfg.Dir, rn.cfg.ID)
 }

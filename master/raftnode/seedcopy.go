@@ -140,7 +140,7 @@ func (rn *Node) checkSeedRequest(c *trackedConn, request []byte) error {
 	for _, s := range servers {
 		if NodeOf(s.ID) == c.peer && s.Suffrage == raft.Voter {
 			message := fmt.Sprintf("node %d is already a voter but has no data, so entries that it acknowledged are lost; "+
-				"remove it with `tradepost operator raft remove-peer %s` and join a new master with an empty data directory",
+				"remove it with `tradepost node remove %s` and join a new master with an empty data directory",
 				c.peer, s.ID)
 			return &crm.Error{Code: CodeQuarantined, Op: "fetch records", Message: message}
 		}

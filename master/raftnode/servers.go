@@ -26,7 +26,7 @@ func (rn *Node) CheckAddress(joinedAddr string) error {
 	}
 	message := fmt.Sprintf("the cluster knows this master at %s, not %s; "+
 		"start it with --raft %[1]s (or --advertise-raft %[1]s if it listens on another address). "+
-		"To change the address, run `tradepost operator raft remove-peer %[3]s` and join again with a new data directory",
+		"To change the address, run `tradepost node remove %[3]s` and join again with a new data directory",
 		addr, rn.cfg.Address, rn.cfg.ID)
 	return &crm.Error{Code: crm.CodeInvalid, Op: "open master", Item: "raft address", Message: message}
 }

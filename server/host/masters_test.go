@@ -39,10 +39,10 @@ func TestOnlyTheProviderOperatesMasters(t *testing.T) {
 		}
 	}
 	const refusal = "your provider operates the masters"
-	for _, request := range []string{"DELETE raft/peers/node-1", "POST raft/peers/transfer {}", "PATCH raft/autopilot {}",
+	for _, request := range []string{"POST raft/peers/transfer {}", "PATCH raft/autopilot {}",
 		"POST raft/upgrade/hold", "DELETE raft/upgrade/hold", "POST raft/upgrade/finalize", "POST status/certificates/rotate",
 		"POST placement {}", "POST placement/rollback {}", "POST placement/abort", "POST nodes/1/demote", "POST nodes/1/promote",
-		"POST nodes/1/remove", "POST nodes/1/serve {}", "POST nodes/1/restart {}", `POST nodes/1/drain {"force":true}`, "POST nodes/1/resume {}"} {
+		"POST nodes/1/remove {}", "POST nodes/1/serve {}", "POST nodes/1/restart {}", `POST nodes/1/drain {"force":true}`, "POST nodes/1/resume {}"} {
 		if status, body := do(request, admin...); status != http.StatusForbidden || !strings.Contains(body, refusal) {
 			t.Errorf("an admin's %s: got %d %s", request, status, body)
 		}

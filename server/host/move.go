@@ -75,7 +75,7 @@ func requireOnlyMaster(n server.Hosted) error {
 		return nil
 	}
 	const message = "the organization has other masters; " +
-		"remove them with `tradepost operator raft remove-peer`, and add new ones after the move"
+		"remove them with `tradepost node remove`, and add new ones after the move"
 	return &crm.Error{Code: api.CodeOrgState, Message: message}
 }
 

@@ -112,7 +112,6 @@ type Backups struct {
 // Peers holds the operations on the masters' Raft configuration.
 type Peers struct {
 	List               func(ctx context.Context) ([]api.Peer, error)
-	Remove             func(ctx context.Context, id string) error
 	TransferLeadership func(ctx context.Context, id string) error // an empty id lets Raft choose the new leader
 }
 

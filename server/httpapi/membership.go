@@ -5,7 +5,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/fleet"
 )
 
-// membershipRoutes returns the routes that change sites, territories and replicas. The record routes can
+// membershipRoutes returns the routes that change sites, territories and nodes. The record routes can
 // only read them.
 func (s *Server) membershipRoutes() []route {
 	return withTag("nodes",
@@ -21,7 +21,7 @@ func (s *Server) membershipRoutes() []route {
 			handleCall(fleet.AddTerritory), "Add a territory, at a master", created, supportsWait, idempotent),
 		newRoute("PATCH /api/v1/territories/{code}", "rename_territory", admins, app.AuditAction,
 			handleCall(fleet.RenameTerritory), "Rename a territory, at a master", supportsWait, idempotent),
-		newRoute("POST /api/v1/nodes/{node}/remove", "remove_replica", admins, app.AuditAction,
-			handleCall(fleet.RemoveReplica), "Permanently remove a replica, at a master", supportsWait, idempotent),
+		newRoute("POST /api/v1/nodes/{node}/remove", "remove_node", admins, app.AuditAction,
+			handleCall(s.cfg.Fleet.Remove), "Permanently remove a node and count the data on its disk, at a master"),
 	)
 }

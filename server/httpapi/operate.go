@@ -131,10 +131,6 @@ func nodeCommand(command func(ctx context.Context, actor string, n crm.NodeID) e
 	return handleNoResult(func(x *exchange, in fleet.Node) error { return command(x.ctx(), x.call.Actor, in.Node) })
 }
 
-type peerInput struct {
-	ID string `path:"id" doc:"Raft ID of the server"`
-}
-
 // masterRoutes returns the routes that only masters offer.
 func (s *Server) masterRoutes() []route {
 	m, p, b := s.cfg.Masters, cmp.Or(s.cfg.Peers, new(Peers)), cmp.Or(s.cfg.Backups, new(Backups))
@@ -148,7 +144,6 @@ func (s *Server) masterRoutes() []route {
 	command := func(fn func(context.Context) error) handler {
 		return masterOnly(handleNoResult(func(x *exchange, _ app.None) error { return fn(x.ctx()) }))
 	}
-	removePeer := func(x *exchange, in peerInput) error { return p.Remove(x.ctx(), in.ID) }
 	transfer := func(x *exchange, in api.TransferLeaderRequest) error { return p.TransferLeadership(x.ctx(), in.To) }
 	promote := func(ctx context.Context, actor string, n crm.NodeID) error { return m.Promote(ctx, actor, n) }
 	demote := func(ctx context.Context, actor string, n crm.NodeID) error { return m.Demote(ctx, actor, n) }
@@ -164,8 +159,6 @@ func (s *Server) masterRoutes() []route {
 	runBackup := withScheduler(b, (*backup.Scheduler).Backup)
 	return withTag("masters",
 		newRoute("GET /api/v1/raft/peers", "list_peers", admins, app.AuditRead, raftOnly(handleList(p.List)), "List the Raft servers", whileLocked),
-		newRoute("DELETE /api/v1/raft/peers/{id}", "remove_peer", admins, app.AuditAction,
-			raftOnly(handleNoResult(removePeer)), "Remove a Raft server", operatesMasters),
 		newRoute("POST /api/v1/raft/peers/transfer", "transfer_leadership", admins, app.AuditAction,
 			raftOnly(handleNoResult(transfer)), "Transfer leadership", operatesMasters),
 		newRoute("POST /api/v1/nodes/{node}/promote", "promote_node", admins, app.AuditAction,

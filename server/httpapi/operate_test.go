@@ -26,7 +26,7 @@ func TestOperate_NotOffered(t *testing.T) {
 		status: 404, code: "not_found", want: []string{"not available on this node; use "}})
 	s.goOffline()
 	patterns := []string{
-		"GET raft/peers", "DELETE raft/peers/x", "POST raft/peers/transfer",
+		"GET raft/peers", "POST raft/peers/transfer",
 		"POST nodes/1/thaw", "GET wan", "POST wan",
 	}
 	for _, pattern := range patterns {
@@ -76,7 +76,6 @@ func TestOperate(t *testing.T) {
 	must(t, err)
 	links, err := c.SimulatedWAN().Links(ctx)
 	must(t, err)
-	servertest.WantCode(t, c.Raft().RemovePeer(ctx, "node/2"), crm.CodeInvalid)
 	servertest.WantCode(t, c.Raft().TransferLeader(ctx, "node-3"), crm.CodeNotFound)
 	servertest.WantCode(t, c.Nodes().Thaw(ctx, 7), crm.CodeNotFound)
 	must(t, c.SimulatedWAN().Cut(ctx, "Porto"))

@@ -204,7 +204,7 @@ func TestFiles_Kills(t *testing.T) {
 	c.Masters = slices.DeleteFunc(c.Masters, func(p *Process) bool { return p == destroyed })
 	leader, err := c.Leader(ctx)
 	must(t, err)
-	_, err = leader.run(ctx, "operator raft remove-peer", adminArgs(leader, fmt.Sprint(id.Node), "--yes")...)
+	_, err = leader.run(ctx, "node remove", adminArgs(leader, fmt.Sprint(id.Node), "--yes")...)
 	must(t, err)
 	must(t, c.join(ctx, "m4", "hq", "master", &c.Masters))
 	s.awaitStored(c.Masters...)

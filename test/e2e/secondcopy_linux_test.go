@@ -77,7 +77,7 @@ func TestSecondCopy_DiskDestroyed(t *testing.T) {
 
 	must(t, hq.Start())
 	must(t, hq.AwaitReady(ctx))
-	_, err = hq.run(ctx, "node remove", adminArgs(hq, "lisbon", "--yes")...)
+	_, err = hq.run(ctx, "node remove", adminArgs(hq, "lisbon", "--force", "--yes")...)
 	must(t, err)
 	must(t, c.join(ctx, "replacement", "lisbon", "replica", &c.Replicas))
 	createInvoice(c.Replicas[1])

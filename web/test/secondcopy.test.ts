@@ -38,7 +38,7 @@ test("staff see a missing second disk, and head office imports the copy of a rem
     await awaitOutput(/no second disk \(current/, "status");
     await branch.stop();
   });
-  await cluster.run("hq", "node", "remove", "lisbon");
+  await cluster.run("hq", "node", "remove", "lisbon", "--force");
 
   const admin = await signIn(browser, hq.node, "admin@example.com");
   await admin.goto("/app/fleet");

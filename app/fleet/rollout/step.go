@@ -294,7 +294,7 @@ func (ev stepEval) demote() stepResult {
 	case problem != "":
 		return pause("%s", problem)
 	case !ev.hasHealthyMajorityWithout(ev.node.Node):
-		return pause("demoting %s would leave no healthy quorum: remove dead masters with `tradepost operator raft remove-peer`", ev.step.Site)
+		return pause("demoting %s would leave no healthy quorum: remove dead masters with `tradepost node remove`", ev.step.Site)
 	case ev.health.Leader == ev.node.Node:
 		to := cmp.Or(ev.Plan.Move.To.Leader, cmp.Or(ev.Plan.Move.To.Masters...))
 		return stepResult{newLeader: ev.nodes[to].Node, reason: "transferring leadership to " + to}
@@ -313,7 +313,7 @@ func (ev stepEval) drain() stepResult {
 		return pause("%s is not drained: %s", ev.step.Site, ev.node.Drain.Refusal)
 	case !reachable:
 		return pause("%s is unreachable or down and may have unsent edits: "+
-			"bring it back online, or discard them with `tradepost node decommission %d --force`",
+			"bring it back online, or discard them with `tradepost node remove %d --force`",
 			ev.step.Site, ev.node.Node)
 	}
 	return wait("waiting for %s to send its remaining edits", ev.step.Site)

@@ -156,7 +156,7 @@ machine can read its data. A removed node cannot get an unlock key.`,
 		}
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		number, err := cli.ResolveNode(cmd.Context(), c, args[0])
+		id, err := cluster.ReplicaID(cmd.Context(), c, args[0])
 		if err != nil {
 			return err
 		}
@@ -164,11 +164,7 @@ machine can read its data. A removed node cannot get an unlock key.`,
 		if err != nil {
 			return err
 		}
-		record, err := cluster.ReplicaRecord(cmd.Context(), cl, number)
-		if err != nil && crm.CodeOf(err) != crm.CodeGuard { // CodeGuard means that the node was removed; the master reports that error below
-			return err
-		}
-		key, err := cl.Nodes().UnlockKey(cmd.Context(), record.ID, lock, reason)
+		key, err := cl.Nodes().UnlockKey(cmd.Context(), id, lock, reason)
 		if err != nil {
 			return err
 		}

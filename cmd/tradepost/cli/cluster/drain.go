@@ -25,6 +25,15 @@ const (
 	commandPollInterval = 200 * time.Millisecond
 )
 
+// ReplicaID returns the record ID of the replica that a NODE argument names.
+func ReplicaID(ctx context.Context, c *cli.Env, nodeArg string) (string, error) {
+	_, n, err := lookUpNode(ctx, c, nodeArg)
+	if err == nil && n.Role == "master" {
+		err = cli.UsageError(nodeArg, "the node is a master; name a branch")
+	}
+	return n.ID, err
+}
+
 // lookUpNode resolves a NODE argument and returns that node's status as reported by the node at --addr.
 func lookUpNode(ctx context.Context, c *cli.Env, nodeArg string) (cl *client.Client, n api.Node, err error) {
 	if n.Node, err = cli.ResolveNode(ctx, c, nodeArg); err != nil {

@@ -2,20 +2,15 @@ package cluster
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 func nodeCommand(c *cli.Env) *cobra.Command {
@@ -46,7 +41,7 @@ master for this. If it gets no answer, the status of the other nodes is unknown.
 	}
 	return cli.CommandGroup(&cobra.Command{Use: "node", Short: "Manage nodes"},
 		listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
-		nodeAdd(c), nodeRemove(c), nodePromote(c), nodeDemote(c), nodeApprove(c), nodeThaw(c), nodeLease(c), nodeDecommission(c))
+		nodeAdd(c), nodeRemove(c), nodePromote(c), nodeDemote(c), nodeApprove(c), nodeThaw(c), nodeLease(c))
 }
 
 // nodeNotes returns advice on the nodes that need attention.
@@ -205,74 +200,4 @@ Run this command against the leader, which "tradepost status" shows.`,
 		return cli.PrintDone(c, "thawed", "node "+args[0])
 	}
 	return cmd
-}
-
-const removalEffects = `Removal stops the scheduled reports, calendar links, campaigns, queued email and mailbox
-servers that were set up at the node. Its API tokens and portal passwords do not carry over
-to a new node. See docs/operations/second-copy.md.`
-
-func nodeRemove(c *cli.Env) *cobra.Command {
-	var wait cli.WaitFlag
-	cmd := &cobra.Command{
-		Use:   "remove NODE",
-		Short: "Permanently remove a replica from the cluster",
-		Long: `Permanently remove a replica so that its site can have a new one. Its certificate is no
-longer accepted. If the replica is still running, drain it first. Otherwise import its
-second copy first, with "tradepost backup import".
-
-` + removalEffects + `
-
-Run this command against a master. To remove a master, use "tradepost operator raft
-remove-peer".`,
-		Example:           `  tradepost node remove lisbon`,
-		Args:              cli.WantArgs("NODE"),
-		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
-	}
-	wait.Register(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		number, err := cli.ResolveNode(cmd.Context(), c, args[0])
-		if err != nil {
-			return err
-		}
-		if err := c.Confirm("permanently remove node " + args[0]); err != nil {
-			return err
-		}
-		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			if _, err := ReplicaRecord(ctx, cl, number); err != nil {
-				return client.EditResult{}, err
-			}
-			result, err := cl.Nodes().RemoveReplica(ctx, number, w)
-			if err == nil {
-				c.Note("%s", removalEffects)
-			}
-			return result, err
-		})
-	}
-	return cmd
-}
-
-// ReplicaRecord returns the node record of the replica with the given number. It fails if the node is a
-// master. If the node was removed, it returns both the record and an error with crm.CodeGuard.
-func ReplicaRecord(ctx context.Context, cl *client.Client, number crm.NodeID) (api.Record, error) {
-	record, err := activeNodeRecord(ctx, cl, number)
-	if err == nil && record.Text(field.Role) == "master" {
-		return record, cli.UsageError(fmt.Sprint(number), "the node is a master; remove it with tradepost operator raft remove-peer node-%d", number)
-	}
-	return record, err
-}
-
-// activeNodeRecord returns the record of a node. If the node was removed, it also returns an error with
-// crm.CodeGuard.
-func activeNodeRecord(ctx context.Context, cl *client.Client, number crm.NodeID) (api.Record, error) {
-	item := strconv.FormatUint(uint64(number), 10)
-	page, _, err := cl.Records().Page(ctx, "node", client.Query{Filter: "number == " + item})
-	switch {
-	case err != nil:
-		return api.Record{}, err
-	case len(page.Items) == 0:
-		return api.Record{}, &crm.Error{Code: crm.CodeNotFound, Item: item, Message: "no such node; run tradepost node list to see all nodes"}
-	case page.Items[0].Text(field.Status) == "removed":
-		return page.Items[0], &crm.Error{Code: crm.CodeGuard, Item: item, Message: "the node was already removed"}
-	}
-	return page.Items[0], nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func operatorCommand(c *cli.Env, raftRecover *cobra.Command) *cobra.Command {
-	raft := cli.CommandGroup(&cobra.Command{Use: "raft", Short: "Manage the Raft configuration"}, raftList(c), raftRemove(c), raftTransfer(c), raftRecover)
+	raft := cli.CommandGroup(&cobra.Command{Use: "raft", Short: "Manage the Raft configuration"}, raftList(c), raftTransfer(c), raftRecover)
 	group := &cobra.Command{Use: "operator", Short: "Manage Raft, upgrades, keys and other cluster internals"}
 	return cli.CommandGroup(group, raft, autopilotCommand(c), gossipCommand(c))
 }
@@ -40,33 +40,6 @@ func raftList(c *cli.Env) *cobra.Command {
 				g.Add(p.ID, p.Address, p.Suffrage, p.Leader)
 			}
 			return c.Print(cli.NewListing(peers), g.Render)
-		},
-	}
-}
-
-func raftRemove(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:               "remove-peer NODE",
-		Short:             "Permanently remove a master from Raft",
-		Example:           `  tradepost operator raft remove-peer node-3`,
-		Args:              cli.WantArgs("NODE"),
-		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := raftID(cmd.Context(), c, args[0])
-			if err != nil {
-				return err
-			}
-			if err := c.Confirm("remove master " + id + " from Raft"); err != nil {
-				return err
-			}
-			api, err := c.Client()
-			if err != nil {
-				return err
-			}
-			if err := api.Raft().RemovePeer(cmd.Context(), id); err != nil {
-				return err
-			}
-			return cli.PrintDone(c, "removed", id)
 		},
 	}
 }
