@@ -30,6 +30,8 @@ type Config struct {
 	Self   crm.NodeID // this node's ID; 0 if unknown
 	Site   string     // name of the node's site
 	Master bool       // the node is a master, and so holds all records
+	// URL returns the URL at which users reach this node, or "" if it is unknown. It may be nil.
+	URL func() string
 	// CheckActor returns an error if the actor has lost access by a change that the node has yet to apply. It may be nil.
 	CheckActor func(actor string) error
 	// CheckLease returns an error while the node may not accept edits because its offline lease has expired.
@@ -80,6 +82,9 @@ func New(cfg Config) *App {
 	if cfg.Rand == nil {
 		cfg.Rand = rand.Reader
 	}
+	if cfg.URL == nil {
+		cfg.URL = func() string { return "" }
+	}
 	cfg.Mail.Monitor = new(mail.Monitor)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	return &App{cfg: cfg, alerts: make(chan crm.Op, maxQueuedAlerts), metrics: newMetrics()}
@@ -98,7 +103,7 @@ func (a *App) NewID() crm.RecordID { return crm.NewRecordID(a.cfg.Now(), a.cfg.R
 // Env returns the dependencies that use cases may access directly.
 func (a *App) Env() Env {
 	c := &a.cfg
-	return Env{Self: c.Self, Site: c.Site, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit,
+	return Env{Self: c.Self, Site: c.Site, Master: c.Master, URL: c.URL, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit,
 		Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
 		Background: c.Background, TempDir: c.TempDir, Blobs: c.Blobs, MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
 }
@@ -109,6 +114,7 @@ type Env struct {
 	Self      crm.NodeID
 	Site      string
 	Master    bool
+	URL       func() string     // never nil; links use [URLs]
 	Keys      *keyring.Keeper   // never nil
 	Audit     *audit.Log        // may be nil
 	Anomalies *anomaly.Detector // may be nil

@@ -12,11 +12,9 @@ import (
 
 // A MailConfig is what a node adds to the mail settings that package company stores. All fields are optional.
 type MailConfig struct {
-	Provider   *mail.Sender   // a hosting provider's server, for an organization that has none
-	Networks   []netip.Prefix // private networks in which the company's own server may be
-	WebAddress string         // the node's configured public URL, without a final slash
-	DirectURL  func() string  // returns the URL at which the node listens; nil if that is unknown or behind a proxy
-	Monitor    *mail.Monitor  // set by New
+	Provider *mail.Sender   // a hosting provider's server, for an organization that has none
+	Networks []netip.Prefix // private networks in which the company's own server may be
+	Monitor  *mail.Monitor  // set by New
 }
 
 // A Recipient is the addressee of an email.

@@ -110,7 +110,7 @@ func startSendingMaster(ctx context.Context, c *cluster, mailServer string, sign
 	if err != nil {
 		return nil, err
 	}
-	in := api.MailServerInput{WebAddress: "https://crm.example.com"}
+	in := api.MailServerInput{}
 	if in.Server, in.From = mailServer, "news@example.com"; signed {
 		in.DKIMSelector = "news"
 		in.DKIMKey = string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}))

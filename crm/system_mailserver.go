@@ -8,11 +8,10 @@ const (
 
 // Fields of the mail server. Both entities have the secrets.
 const (
-	MailServerSettings   FieldID = 16 // JSON; empty after a removal
-	MailServerWebAddress FieldID = 17
-	MailSecretsServer    FieldID = 16 // the title of the secrets
-	MailServerPassword   FieldID = 18
-	MailServerDKIMKey    FieldID = 20
+	MailServerSettings FieldID = 16 // JSON; empty after a removal
+	MailSecretsServer  FieldID = 16 // the title of the secrets
+	MailServerPassword FieldID = 18
+	MailServerDKIMKey  FieldID = 20
 )
 
 func mailServerEntities() []*Entity {
@@ -22,8 +21,7 @@ func mailServerEntities() []*Entity {
 			newField(MailServerDKIMKey, "dkim_key", "DKIM key", Encrypted).with(maxBytes(4096)))
 	}
 	settings := newField(MailServerSettings, "settings", "Settings", Text)
-	address := newField(MailServerWebAddress, "web_address", "Web address", Text)
-	server := privateEntity(EntityMailServer, "mail_server", "Mail server", nil, fields(settings, address)...)
+	server := privateEntity(EntityMailServer, "mail_server", "Mail server", nil, fields(settings)...)
 	server.Home = HomeShared
 	secrets := fields(newField(MailSecretsServer, "server", "Server", Text))
 	return []*Entity{server, privateEntity(EntityMailSecrets, "mail_secret", "Mail secret", nil, secrets...)}

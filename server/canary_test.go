@@ -96,7 +96,7 @@ func TestCanaries(t *testing.T) {
 	must(t, err)
 	invitation, err := branch.Client.Users().Invite(ctx, invitee.Item.ID, false, false)
 	must(t, err)
-	_, invitationToken, _ := strings.Cut(invitation.Path, "=")
+	_, invitationToken, _ := strings.Cut(invitation.URL, "=")
 	userToken, err := branch.Client.Users().CreateToken(ctx, "user", user.Item.ID)
 	must(t, err)
 	porto := api.NewSite{

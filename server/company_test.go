@@ -13,8 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail"
-	"github.com/tradepost-crm/tradepost/server"
-	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
@@ -62,7 +60,7 @@ func TestMailServer(t *testing.T) {
 		servertest.Eventually(t, branch.Keys().CheckCanEncrypt)
 		ctx := t.Context()
 		hq.Create(t, "letterhead", api.Fields{"name": "Harbor Tools"})
-		in := api.MailServerInput{WebAddress: "https://crm.example.com/", TestTo: "ana@example.com"}
+		in := api.MailServerInput{TestTo: "ana@example.com"}
 		in.Server, in.From, in.User, in.Password = sink.Addr, "sales@example.com", "crm", "s3cret"
 		save := func() {
 			t.Helper()
@@ -77,7 +75,7 @@ func TestMailServer(t *testing.T) {
 			}
 		}
 		save()
-		wantEmail("https://crm.example.com")
+		wantEmail(hq.Client.BaseURL)
 		for want, change := range map[string]func(*api.MailServerInput){
 			"check the username and the password": func(in *api.MailServerInput) { in.Password = "guess" },
 			"connection refused":                  func(in *api.MailServerInput) { in.Server = "127.0.0.1:1" },
@@ -86,7 +84,6 @@ func TestMailServer(t *testing.T) {
 			"not a server address":                func(in *api.MailServerInput) { in.Server = "smtp://example.com" },
 			"no such person":                      func(in *api.MailServerInput) { in.TestTo = "nobody@example.com" },
 			"not an email address":                func(in *api.MailServerInput) { in.From = "sales" },
-			"users open this app":                 func(in *api.MailServerInput) { in.WebAddress = "javascript:alert(1)" },
 			"PEM":                                 func(in *api.MailServerInput) { in.DKIMSelector, in.DKIMKey = "crm", "/etc/passwd" },
 		} {
 			bad := in
@@ -99,7 +96,7 @@ func TestMailServer(t *testing.T) {
 			return (outgoing.Notice{Kind: mail.SignIn, To: app.Recipient{Email: "rui@example.com"}, Path: "/portal"}).SendNow(ctx, n.App())
 		}
 		must(t, send(hq))
-		wantEmail("https://crm.example.com/portal")
+		wantEmail(hq.Client.BaseURL + "/portal")
 
 		in.Password, in.TestTo = "", ""
 		for _, in.Branches = range []bool{true, false} {
@@ -134,26 +131,4 @@ func storedMailPasswords(t *testing.T, n *servertest.Node) (raw string) {
 	})
 	must(t, err)
 	return raw
-}
-
-func TestMailServer_SendsNoLinkToAnUnknownAddress(t *testing.T) {
-	sink := smtpsink.New(t, nil, false, nil)
-	servertest.InVirtualTime(t, func(t *testing.T) {
-		hq, branch := newPair(t)
-		hq.SetMailServer(t, sink.Addr, "crm@example.com")
-		awaitBranch(t, hq, branch)
-		for listen, proxy := range map[string]bool{"0.0.0.0:8400": false, "[::]:8400": false, ":8400": false, "10.0.0.1:8400": true} {
-			s := config.Settings{Listen: config.Addresses{HTTP: listen}, BehindProxy: proxy}
-			a := app.New(app.Config{Node: branch.Backend(), Self: branch.Identity().Node, Mail: server.MailConfig(s)})
-			to := app.Recipient{Email: "rui@example.com"}
-			signIn := outgoing.Notice{Kind: mail.SignIn, To: to, Path: "/portal"}
-			if err := signIn.SendNow(t.Context(), a); !strings.Contains(fmt.Sprint(err), "--web-address") {
-				t.Fatalf("%s: got %v, want advice", listen, err)
-			}
-			must(t, (outgoing.Notice{Kind: mail.PasswordReset, To: to, Path: "/signin"}).SendNow(t.Context(), a))
-			if text := sink.Next(t).Text; !strings.Contains(text, "https://crm.example.com/signin") {
-				t.Errorf("%s: got %q, want a link to head office", listen, text)
-			}
-		}
-	})
 }

@@ -372,9 +372,9 @@ func testEnrollmentRefusals(t *testing.T) {
 	servertest.WantCode(t, nodes.Approve(ctx, node, api.NodeApproval{Code: "1"}), crm.CodeInvalid)
 	must(t, nodes.Approve(ctx, node, api.NodeApproval{Code: code}))
 	hq.WantCount(t, "review", `code == "enrollment_requested" && status == "open"`, 0)
-	nodes, err := hq.Client.Nodes().List(ctx)
+	list, err := hq.Client.Nodes().List(ctx)
 	must(t, err)
-	hq.WantAuditEvent(t, "node.approve", nodes[1].ID)
+	hq.WantAuditEvent(t, "node.approve", list[1].ID)
 
 	// The approval gives one lifetime to one computer.
 	servertest.WantCode(t, computerWith(expired.Cert, expired.Key).Renew(ctx), crm.CodeGuard)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tradepost-crm/tradepost/app"
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -18,7 +17,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
-	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
@@ -32,8 +30,6 @@ const (
 )
 
 var EachRecord = eachRecord
-
-func MailConfig(s config.Settings) app.MailConfig { return (&Node{settings: s}).mailConfig() }
 
 func (n *Node) Cert() *auth.NodeCert        { return n.cert }
 func (n *Node) CA() *x509.Certificate       { return n.ca }

@@ -1,9 +1,7 @@
 package server
 
 import (
-	"net"
 	"net/netip"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/internal/mail"
@@ -25,11 +23,7 @@ func (n *Node) companyNetworks() []netip.Prefix {
 
 func (n *Node) mailConfig() app.MailConfig {
 	s := n.settings
-	c := app.MailConfig{WebAddress: strings.TrimRight(s.URL, "/"), Networks: n.companyNetworks()}
-	host, _, _ := net.SplitHostPort(s.Listeners().HTTP)
-	if host != "" && !net.ParseIP(host).IsUnspecified() && !s.BehindProxy && !n.env.NoHTTP {
-		c.DirectURL = func() string { return webURL(n) }
-	}
+	c := app.MailConfig{Networks: n.companyNetworks()}
 	if n.env.Hosted && s.Host.Mail.Server != "" {
 		c.Provider = &mail.Sender{Settings: s.Host.Mail, AllowedNetworks: config.AllNetworks}
 	}

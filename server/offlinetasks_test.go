@@ -262,7 +262,7 @@ func (o *offlineOffice) customerTasks(task func(string, func() error), day, acco
 	task("Portal invitation and sign-in", func() error {
 		err := o.create(&contact, "sales", "contact", api.Fields{"last_name": day, "account": account, "email": day + "@shop.example"})
 		invitation, inviteErr := sales.Customers().Invite(ctx, contact)
-		_, link, _ := strings.Cut(invitation.Path, "=")
+		_, link, _ := strings.Cut(invitation.URL, "=")
 		resp, postErr := http.Post(sales.BaseURL+"/portal/api/v1/session", "application/json", strings.NewReader(`{"link":"`+link+`"}`))
 		must(o.t, postErr)
 		return taskResult(resp.StatusCode == http.StatusCreated, resp.Status, errors.Join(err, inviteErr, resp.Body.Close()))

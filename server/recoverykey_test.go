@@ -121,7 +121,7 @@ func TestRecoveryKey_RestoresPortalPasswords(t *testing.T) {
 		invite := func(contact string) string {
 			var invitation api.Invitation
 			must(t, hq.Client.Do(ctx, "POST", "/api/v1/contact/"+contact+"/invitation", api.Fields{}, &invitation))
-			_, link, _ := strings.Cut(invitation.Path, "=")
+			_, link, _ := strings.Cut(invitation.URL, "=")
 			return link
 		}
 		ids := map[string]string{}

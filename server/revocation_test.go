@@ -210,7 +210,7 @@ func TestRevocation_LateSignOutLeavesNoPassword(t *testing.T) {
 
 		invitation, err := th.hq.Client.Users().Invite(t.Context(), th.user, false, false)
 		must(t, err)
-		_, secret, _ := strings.Cut(invitation.Path, "=")
+		_, secret, _ := strings.Cut(invitation.URL, "=")
 		body := fmt.Sprintf(`{"invitation":%q,"password":%q}`, secret, resetPassword)
 		newSiteBrowser(t, th.hq, "max@example.com").want(http.StatusCreated, "POST", "session", body)
 		th.sync()

@@ -311,7 +311,7 @@ func TestSignIn_SingleUseSecretsAtOtherSites(t *testing.T) {
 				key, recoveryCodes := atMaster.enrollTOTP()
 				invitation, err := hq.Client.Users().Invite(ctx, user, false, false)
 				must(t, err)
-				_, secret, _ := strings.Cut(invitation.Path, "=")
+				_, secret, _ := strings.Cut(invitation.URL, "=")
 				accept := func(b *siteBrowser, status int) string {
 					return b.want(status, "POST", "session", fmt.Sprintf(`{"invitation":%q,"password":%q,"code":%q}`, secret, resetPassword, nextCode(key)))
 				}

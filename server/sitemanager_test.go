@@ -109,7 +109,7 @@ func (s *staffedSite) invite(by *client.Client, name string, reset bool) *client
 	s.Helper()
 	invitation, err := by.Users().Invite(s.Context(), s.ids[name], reset, false)
 	must(s.T, err)
-	_, secret, _ := strings.Cut(invitation.Path, "=")
+	_, secret, _ := strings.Cut(invitation.URL, "=")
 	return s.session(s.lisbon, api.Fields{"invitation": secret, "password": secondStaffPassword})
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -50,4 +51,13 @@ func webURL(n *Node) string {
 		address = net.JoinHostPort("localhost", port)
 	}
 	return cmp.Or(n.settings.NodeURL(), scheme+address)
+}
+
+// ownURL returns the URL of an open node. Unlike its settings, it knows the port that the system chose.
+func ownURL(n *Node) string {
+	s := n.settings
+	if strings.HasSuffix(s.Listen.HTTP, ":0") {
+		s.Listen.HTTP = cmp.Or(n.HTTPAddr(), s.Listen.HTTP)
+	}
+	return s.NodeURL()
 }

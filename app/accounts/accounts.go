@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A Service manages the access of users, customers and service accounts to one node. Package identity
@@ -104,12 +105,34 @@ func (s *Service) Invite(ctx context.Context, c *app.Call, in Input[api.InviteRe
 	if err != nil {
 		return out, err
 	}
+	base, err := invitationBase(ctx, c, id)
+	if err != nil {
+		return out, err
+	}
 	secret, expiresAt, err := s.Authenticator.Invite(ctx, c.Actor, id, in.Body.ResetCredentials)
 	path := invitationPath + secret
 	if err != nil || !in.Body.SendEmail {
-		return api.Invitation{Path: path, ExpiresAt: expiresAt}, err
+		return api.Invitation{URL: base + path, ExpiresAt: expiresAt}, err
 	}
-	return s.sendInvitation(ctx, outgoing.Notice{Kind: mail.Invitation, To: recipient, Path: path}, expiresAt)
+	return s.sendInvitation(ctx, outgoing.Notice{Kind: mail.Invitation, To: recipient, Base: base, Path: path}, expiresAt)
+}
+
+// invitationBase returns the URL of the user's branch if it may set their password, and otherwise that of head office.
+func invitationBase(ctx context.Context, c *app.Call, user crm.RecordID) (base string, err error) {
+	_, err = c.App.TrustedNode(app.System).Read(ctx, app.Local, func(rd *store.Reader) error {
+		e, rec, err := app.LiveRecord(rd, "user", user)
+		if err != nil {
+			return err
+		}
+		urls, err := app.URLsOf(rd, c.App.Env())
+		reachesBeyondSite := func(role string) bool { return access.ReachesBeyondSite(rd.Schema(), role) }
+		base = urls.ForSite(e.Row(rec).Text(field.Site))
+		if slices.ContainsFunc(e.Row(rec).Value(field.Roles).Set(), reachesBeyondSite) {
+			base = urls.HeadOffice()
+		}
+		return err
+	})
+	return base, err
 }
 
 // sendInvitation emails an invitation. If the email has to wait, the caller gets a user's link, which they could also
@@ -125,7 +148,7 @@ func (s *Service) sendInvitation(ctx context.Context, n outgoing.Notice, expires
 		out.Postponed = app.ErrorOf(err).Message
 	}
 	if offline || n.Kind == mail.Invitation {
-		out.Path = n.Path
+		out.URL = n.Base + n.Path
 	}
 	return out, nil
 }

@@ -90,7 +90,8 @@ func noticeOf(kind mail.Kind, link identity.Link) outgoing.Notice {
 func linkPath(link identity.Link) string { return "/portal/#link=" + link.Secret }
 
 // InviteCustomer grants a contact portal access and emails a sign-in link. If no mail server is reachable, it
-// returns the link instead. The caller must be allowed to edit the contact.
+// returns the link instead. The caller must be allowed to edit the contact. If customers cannot reach this node, the
+// link leads to the portal of head office, where they ask for a sign-in link.
 func (s *Service) InviteCustomer(ctx context.Context, c *app.Call, in app.ByID) (out api.Invitation, err error) {
 	if s.Portal == nil {
 		return out, app.NotSupported("invite a customer", "a node that serves users")
@@ -99,15 +100,27 @@ func (s *Service) InviteCustomer(ctx context.Context, c *app.Call, in app.ByID) 
 	if err != nil {
 		return out, err
 	}
+	settings, err := company.ReadMail(ctx, c.App)
+	if err != nil {
+		return out, err
+	}
+	base := settings.URLs.Public()
+	if base != settings.URLs.Node && settings.From().Address == "" {
+		return out, app.Invalid("url", "customers cannot reach this branch; invite them at head office")
+	}
 	id, err := s.enablePortal(ctx, c, in.ID)
 	if err != nil {
 		return out, err
 	}
 	link, err := s.Portal.Invite(ctx, id)
-	if err != nil || !hasMail {
-		return api.Invitation{Path: linkPath(link), ExpiresAt: link.ExpiresAt}, err
+	notice := noticeOf(mail.Welcome, link)
+	if notice.Base = base; base != settings.URLs.Node {
+		notice.Path = "/portal/" // the secret works only at this node
 	}
-	return s.sendInvitation(ctx, noticeOf(mail.Welcome, link), link.ExpiresAt)
+	if err != nil || !hasMail {
+		return api.Invitation{URL: notice.Base + notice.Path, ExpiresAt: link.ExpiresAt}, err
+	}
+	return s.sendInvitation(ctx, notice, link.ExpiresAt)
 }
 
 // enablePortal grants a contact portal access and returns the contact's ID.

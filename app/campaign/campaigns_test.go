@@ -129,7 +129,7 @@ func (c *campaignTest) received() (emails []smtpsink.Email, subjects []string) {
 // visit requests an unsubscribe link as a French webmail client.
 func (c *campaignTest) visit(method, link string, status int, text string) {
 	c.Helper()
-	link = strings.Replace(strings.Trim(link, "<>"), "https://crm.example.com", c.hq.Client.BaseURL, 1)
+	link = strings.Trim(link, "<>")
 	req, err := http.NewRequestWithContext(c.Context(), method, link, strings.NewReader("List-Unsubscribe=One-Click"))
 	must(c, err)
 	req.Header = http.Header{"Accept-Language": {"fr"}, "Origin": {"https://mail.example.net"}}

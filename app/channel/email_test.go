@@ -51,7 +51,7 @@ func newEmailTest(t *testing.T, smtpAddr string) *emailTest {
 	t.Cleanup(server.Close)
 	e, start := &emailTest{t: t, mail: server}, time.Now()
 	e.Node = servertest.NewMaster(t, func(s *config.Settings, env *config.Env) {
-		s.EgressAllow, s.URL, s.FileMB = []string{"127.0.0.1"}, "https://crm.example.com", 1
+		s.EgressAllow, s.FileMB = []string{"127.0.0.1"}, 1
 		env.Now = func() time.Time { return start.Add(time.Duration(e.elapsed.Load())) } // the limits per sender restart on the hour
 	})
 	e.SetMailServer(t, cmp.Or(smtpAddr, server.SMTPAddr), "crm@example.com")

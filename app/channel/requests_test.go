@@ -107,7 +107,7 @@ func newTwoOffices(t *testing.T) *twoOffices {
 	}))
 	t.Cleanup(provider.Close)
 	settings := func(s *config.Settings, _ *config.Env) {
-		s.EgressAllow, s.URL = []string{"127.0.0.1"}, "https://crm.example.com"
+		s.EgressAllow = []string{"127.0.0.1"}
 	}
 	c.hq = servertest.NewMaster(t, settings)
 	c.hq.SetMailServer(t, mail.SMTPAddr, "crm@example.com")

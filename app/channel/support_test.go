@@ -119,7 +119,7 @@ func TestSupport_OfflineBranch(t *testing.T) {
 		id := branch.Create(t, "contact", api.Fields{"last_name": name, "email": name + "@acme.test", "account": account})
 		invitation, err := branch.Client.Customers().Invite(t.Context(), id)
 		must(t, err)
-		return id, newCaseVisitor(t, branch).signIn(invitation.Path)
+		return id, newCaseVisitor(t, branch).signIn(invitation.URL)
 	}
 	contact, rui := invite("rui")
 	_, eva := invite("eva")

@@ -31,14 +31,13 @@ var (
 // Mail is a snapshot of how this node sends email. Read it for each use, so that changes apply at once.
 type Mail struct {
 	Language string // of the node's site, for recipients who have none; may be empty
+	URLs     app.URLs
 
-	env        app.Env
-	company    string             // the company's name; "" before setup
-	server     api.MailServer     // the company's own; may be empty
-	secrets    *crm.Record        // nil if a server was never saved
-	box        *mailboxes.Mailbox // at a master, the one that server names; may be nil
-	webAddress string
-	addressAt  crm.NodeID // the master at which webAddress was entered
+	env     app.Env
+	company string             // the company's name; "" before setup
+	server  api.MailServer     // the company's own; may be empty
+	secrets *crm.Record        // nil if a server was never saved
+	box     *mailboxes.Mailbox // at a master, the one that server names; may be nil
 }
 
 // ReadMail returns the current mail settings. Errors come from the read.
@@ -52,7 +51,11 @@ func ReadMail(ctx context.Context, a *app.App) (m Mail, err error) {
 
 // MailOf is like [ReadMail], within a read that shows secret entities.
 func MailOf(rd *store.Reader, env app.Env) (Mail, error) {
-	m := Mail{env: env, Language: rd.SiteLanguage()}
+	urls, err := app.URLsOf(rd, env)
+	m := Mail{env: env, Language: rd.SiteLanguage(), URLs: urls}
+	if err != nil {
+		return m, err
+	}
 	if e, letterhead, err := defaultLetterhead(rd); err != nil {
 		return m, err
 	} else if letterhead != nil {
@@ -61,9 +64,6 @@ func MailOf(rd *store.Reader, env app.Env) (Mail, error) {
 	rec, err := rd.Record(crm.EntityMailServer, mailServerID)
 	if rec == nil || rec.Value(crm.MailServerSettings).IsNull() {
 		return m, err
-	}
-	if c := rec.Cell(crm.MailServerWebAddress); c != nil {
-		m.webAddress, m.addressAt = c.Value.Str(), c.Stamp.Node
 	}
 	if m.secrets = rec; env.Master {
 		m.secrets, err = rd.Record(crm.EntityMailSecrets, mailSecretsID)
@@ -161,42 +161,22 @@ func (m Mail) From() netmail.Address {
 // FaxAddress returns the gateway's address for the digits of a fax number, or "" if there is no gateway.
 func (m Mail) FaxAddress(digits string) string { return new(m.settings()).FaxAddress(digits) }
 
-// BaseURL returns the start of a link that this node or any master can serve, or "" if no address is known. It never
-// uses the host of a request, which whoever asks for a password reset could choose.
-func (m Mail) BaseURL() string {
-	if m.env.Master {
-		return cmp.Or(m.env.Mail.WebAddress, m.webAddress, m.nodeURL())
-	}
-	return cmp.Or(m.nodeURL(), m.webAddress)
-}
-
-// CompanyURL is like [Mail.BaseURL], but prefers the company's address, because that of a branch may not be public.
-func (m Mail) CompanyURL() string { return cmp.Or(m.webAddress, m.env.Mail.WebAddress) }
-
-// nodeURL returns the start of a link that only this node can serve, or "" if its address is unknown.
-func (m Mail) nodeURL() string {
-	address := m.env.Mail.WebAddress
-	if m.addressAt == m.env.Self {
-		address = cmp.Or(address, m.webAddress)
-	}
-	if address == "" && m.env.Mail.DirectURL != nil {
-		return m.env.Mail.DirectURL()
-	}
-	return address
-}
-
 // LinkBase returns the start of the link in an email, or an error if this node cannot send one that works.
 func (m Mail) LinkBase(kind mail.Kind) (string, error) {
-	base := m.BaseURL()
-	if kind == mail.Welcome || kind == mail.SignIn { // the credentials of customers are not replicated
-		base = m.nodeURL()
+	base := m.URLs.Local()
+	switch kind {
+	case mail.SignIn: // the customer asked for it at this node, and their credentials are not replicated
+		base = m.URLs.Node
+	case mail.Welcome, mail.Consent:
+		base = m.URLs.Public()
 	}
 	if err := m.Ready(); err != nil || base != "" || kind == mail.Report { // a report is attached
 		return base, err
 	}
-	return "", &crm.Error{Code: mail.CodeUnavailable, Op: "send mail",
-		Message: "this node does not know its address for links; start it with --web-address"}
+	return "", &crm.Error{Code: mail.CodeUnavailable, Op: "send mail", Message: unknownURL}
 }
+
+const unknownURL = "this node does not know its address for links; start it with --url"
 
 // secretFields returns the secrets by the field that stores each.
 func secretFields(s *api.MailSecrets) map[crm.FieldID]*string {

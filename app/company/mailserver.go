@@ -24,7 +24,7 @@ var dkimSelector = regexp.MustCompile(`^[\w.-]*$`)
 // GetMailServer returns the settings for outgoing email. It reveals no secret, and nothing about a provider's server.
 func GetMailServer(ctx context.Context, c *app.Call, _ app.None) (api.MailServerStatus, error) {
 	m, err := ReadMail(ctx, c.App)
-	return api.MailServerStatus{MailServer: m.server, WebAddress: m.webAddress, NodeAddress: m.env.Mail.WebAddress, Provider: m.usesProvider()}, err
+	return api.MailServerStatus{MailServer: m.server, URL: m.URLs.HeadOffice(), Provider: m.usesProvider()}, err
 }
 
 // A TestSender sends a test email with settings that are not saved yet.
@@ -50,8 +50,7 @@ func SetMailServer(ctx context.Context, c *app.Call, in api.MailServerInput, sen
 	if err := keepSecrets(m, &in); err != nil {
 		return out, err
 	}
-	m.server, m.webAddress = in.MailServer, strings.TrimRight(strings.TrimSpace(in.WebAddress), "/")
-	m.webAddress = cmp.Or(m.webAddress, m.BaseURL()) // other masters may not know an address
+	m.server = in.MailServer
 	if err := cmp.Or(checkAddresses(m), checkSecrets(in)); err != nil {
 		return out, err
 	}
@@ -93,8 +92,8 @@ func checkAddresses(m Mail) error {
 		return app.Invalid("server", "%q is not a server address such as smtp.example.com:587", app.Truncate(s.Server))
 	case m.From().Address == "":
 		return app.Invalid("from", "%q is not an email address", app.Truncate(s.From))
-	case !mail.IsBaseURL(m.webAddress):
-		return app.Invalid("web_address", "enter the address at which users open this app, such as https://crm.example.com")
+	case m.URLs.HeadOffice() == "":
+		return app.Invalid("url", unknownURL)
 	case s.FaxGateway != "" && (faxErr != nil || !strings.Contains(s.FaxGateway, "{number}")):
 		return app.Invalid("fax_gateway", "enter an address such as %s", "{number}@fax.example.com")
 	}
@@ -147,7 +146,7 @@ func sendTest(ctx context.Context, send TestSender, a *app.App, m Mail, secrets 
 
 func saveMailServer(ctx context.Context, c *app.Call, m Mail, secrets api.MailSecrets) (api.MailServerStatus, error) {
 	private := queue.Values{}
-	shared := queue.Values{crm.MailServerSettings: {}, crm.MailServerWebAddress: crm.TextValue(m.webAddress)}
+	shared := queue.Values{crm.MailServerSettings: {}}
 	if m.server.Server != "" {
 		shared[crm.MailServerSettings] = crm.TextValue(string(queue.JSON(m.server)))
 	}

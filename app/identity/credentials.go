@@ -149,7 +149,7 @@ func (a *Authenticator) AcceptInvitation(ctx context.Context, client Client, sec
 	if err := checkThrottle(&a.addressThrottle, Subnet(client.Address), a.cfg.Now()); err != nil {
 		return result, err
 	}
-	usr, _, err := a.findByCredential(ctx, "invitation", hashSecret(secret))
+	usr, err := a.findInvited(ctx, secret)
 	if err != nil {
 		return result, err
 	}
@@ -171,6 +171,27 @@ func (a *Authenticator) AcceptInvitation(ctx context.Context, client Client, sec
 	}
 	result, err = a.replaceOwnPassword(ctx, client, usr, password, method)
 	return result, a.explainBranchLimit(err, usr, "invitation", "this branch cannot accept your invitation, but it is still valid: open the link")
+}
+
+// invitationSyncTimeout limits how long a branch waits for an invitation that it has not received.
+const invitationSyncTimeout = 10 * time.Second
+
+// findInvited returns the user of an invitation, or the zero User. A link can reach a branch before its record does.
+func (a *Authenticator) findInvited(ctx context.Context, secret string) (User, error) {
+	usr, _, err := a.findByCredential(ctx, "invitation", hashSecret(secret))
+	if err != nil || !usr.ID.IsZero() || a.cfg.Branch == "" {
+		return usr, err
+	}
+	syncCtx, cancel := context.WithTimeout(ctx, invitationSyncTimeout)
+	defer cancel()
+	_, syncErr := a.cfg.Node.Read(syncCtx, crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
+	usr, _, err = a.findByCredential(ctx, "invitation", hashSecret(secret))
+	if err == nil && usr.ID.IsZero() && syncErr != nil {
+		const message = "this branch does not have the invitation, and cannot ask head office for it: " +
+			"try again when the branch is online, or ask your site manager for a new link"
+		err = &crm.Error{Code: crm.CodeUnauthorized, Item: "invitation", Message: message}
+	}
+	return usr, err
 }
 
 // findByCredential returns the credential with that kind and key, and its user with all of the user's

@@ -181,7 +181,7 @@ func TestOutgoing_PortalInvitationAtAnOfflineBranch(t *testing.T) {
 		contact := branch.Create(t, "contact", api.Fields{"last_name": "Costa", "email": "costa@example.com", "account": account})
 		sink.Limit(0, 550, dailyQuotaReply)
 		invitation, err := branch.Client.Customers().Invite(t.Context(), contact)
-		if invitation.Path != "" || !strings.Contains(invitation.Postponed, "sending limit") {
+		if invitation.URL != "" || !strings.Contains(invitation.Postponed, "sending limit") {
 			t.Fatalf("got %+v, %v, want the reason without the link", invitation, err)
 		}
 		sink.RemoveLimit()
@@ -214,7 +214,7 @@ func TestOutgoing_PortalLinkIsReturnedOnlyIfTheServerIsUnreachable(t *testing.T)
 	invite := func(wantLink bool) {
 		t.Helper()
 		got, err := w.Client.Customers().Invite(t.Context(), contact)
-		if got.Postponed == "" || (got.Path != "") != wantLink {
+		if got.Postponed == "" || (got.URL != "") != wantLink {
 			t.Errorf("got %+v, %v, want it postponed, with a link: %t", got, err, wantLink)
 		}
 	}

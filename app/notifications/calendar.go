@@ -44,7 +44,7 @@ func CreateCalendarLink(ctx context.Context, c *app.Call, _ app.None) (out api.C
 	if err != nil {
 		return out, err
 	}
-	mail, err := company.ReadMail(ctx, c.App)
+	urls, err := c.App.URLs(ctx)
 	if err != nil {
 		return out, err
 	}
@@ -59,7 +59,7 @@ func CreateCalendarLink(ctx context.Context, c *app.Call, _ app.None) (out api.C
 	token := s.user.Record.ID.String() + "." + hex.EncodeToString(secret[:])
 	c.IdempotencyKey = nil // a replay would return a token that was not saved
 	_, err = patchState(ctx, c, "calendar.subscribe", api.Fields{field.CalendarToken: hashToken(token) + "." + old.generation})
-	return api.CalendarLink{URL: mail.CompanyURL() + CalendarPath + "?token=" + token}, err
+	return api.CalendarLink{URL: urls.HeadOffice() + CalendarPath + "?token=" + token}, err
 }
 
 // RevokeCalendarLink revokes the caller's link, if there is one.
@@ -120,7 +120,7 @@ func Calendar(ctx context.Context, a *app.App, token string) ([]byte, error) {
 		return nil, err
 	}
 	c := a.BeginSend(app.DeferredCaller(link.author), "calendar")
-	events, err := app.Query(ctx, c, func(rd *app.Reader) ([]vobject.Event, error) { return calendarEvents(rd, userID, mail.BaseURL()) })
+	events, err := app.Query(ctx, c, func(rd *app.Reader) ([]vobject.Event, error) { return calendarEvents(rd, userID, mail.URLs.Local()) })
 	if err != nil {
 		return nil, err
 	}

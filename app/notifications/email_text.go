@@ -10,9 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
-	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
-	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
@@ -34,21 +32,17 @@ var urgentKinds = []string{"request", "reply", "reminder"}
 
 // compose returns the email with those of the notifications that still apply, or nil if none does.
 func (s state) compose(ctx context.Context, a *app.App, keys []string) (*outgoing.Notice, error) {
-	settings, err := company.ReadMail(ctx, a)
+	urls, err := a.URLs(ctx)
 	if err != nil {
 		return nil, err
 	}
 	c, texts := s.asUser(a), i18n.AppTexts(s.user.Text(field.Locale), s.Text(field.Locale))
 	items, err := app.Query(ctx, c, func(rd *app.Reader) (items []emailItem, err error) {
-		baseURL, err := s.branchURL(rd)
-		if err != nil {
-			return nil, err
-		}
 		events, err := s.eventsToEmail(rd)
 		slices.SortStableFunc(events, func(a, b event) int { return slices.Index(urgentKinds, b.kind) - slices.Index(urgentKinds, a.kind) })
 		for _, ev := range events {
 			if slices.Contains(keys, ev.key()) {
-				item, itemErr := newEmailItem(rd, ev, texts, cmp.Or(baseURL, settings.BaseURL()))
+				item, itemErr := newEmailItem(rd, ev, texts, urls.ForSite(s.user.Text(field.Site)))
 				items, err = append(items, item), cmp.Or(err, itemErr)
 			}
 		}
@@ -66,21 +60,6 @@ func (s state) compose(ctx context.Context, a *app.App, keys []string) (*outgoin
 	err = emailBody.Execute(&body, map[string]any{"Items": items, "Footer": footer})
 	to := app.Recipient{Email: s.user.Text(field.Email), Name: s.user.Text(field.Name), Language: texts.Language}
 	return &outgoing.Notice{To: to, Subject: subject, HTML: body.String()}, cmp.Or(err, c.AuditSend())
-}
-
-// branchURL returns the address that an admin has given to the node of the user's site, or "".
-func (s state) branchURL(rd *app.Reader) (string, error) {
-	all := rd.Unscoped()
-	for node, err := range all.Scan(all.Schema().EntityByID(crm.EntityNode)) {
-		if err != nil {
-			return "", err
-		}
-		isTheirs := strings.EqualFold(node.Value(crm.NodeSite).Str(), s.user.Text(field.Site))
-		if url := node.Value(crm.NodeURL).Str(); isTheirs && url != "" && node.Value(crm.NodeStatus).Str() != "removed" {
-			return strings.TrimRight(url, "/"), nil
-		}
-	}
-	return "", nil
 }
 
 func newEmailItem(rd *app.Reader, ev event, texts *i18n.Texts, baseURL string) (item emailItem, err error) {

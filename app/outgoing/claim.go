@@ -114,7 +114,7 @@ const unsubscribeFooter = `<p style="margin:16px 0;text-align:center"><a href="%
 // AddUnsubscribe adds the headers and the link of a marketing email to m. The link is a footer, unless the text places it.
 // token comes from [Claim.Token].
 func (s Sender) AddUnsubscribe(m *mail.Message, token, language string) {
-	m.Unsubscribe = s.settings.BaseURL() + UnsubscribePath + token
+	m.Unsubscribe = s.settings.URLs.HeadOffice() + UnsubscribePath + token
 	label := i18n.SignInTexts(language).Say("Unsubscribe")
 	if m.HTML == "" {
 		m.HTML = mailhtml.FromText(m.Text)

@@ -22,6 +22,7 @@ type Notice struct {
 	To   app.Recipient
 	Kind mail.Kind         // a built-in text, which is translated
 	Path string            // of the text's link
+	Base string            // the start of that link, if not the default for the Kind
 	Data mail.TemplateData // the company and the link are filled in, and so is an empty name
 
 	Subject, HTML string // without a Kind: the content, in the recipient's language
@@ -35,7 +36,7 @@ func (n Notice) compose(settings company.Mail) (m mail.Message, err error) {
 		m = mail.Message{To: []string{n.To.Email}, Subject: n.Subject, Text: mailhtml.ToText(n.HTML)}
 		m.HTML, err = mail.Layout(settings.Company(), n.To.Language, mailhtml.Sanitize(n.HTML))
 	} else if n.Data.Link, err = settings.LinkBase(n.Kind); err == nil {
-		n.Data.Company, n.Data.Name, n.Data.Link = settings.Company(), cmp.Or(n.Data.Name, n.To.Name), n.Data.Link+n.Path
+		n.Data.Company, n.Data.Name, n.Data.Link = settings.Company(), cmp.Or(n.Data.Name, n.To.Name), cmp.Or(n.Base, n.Data.Link)+n.Path
 		m, err = mail.Compose(n.Kind, n.To.Email, n.Data, n.To.Language)
 	}
 	m.Attachments = n.Attachments

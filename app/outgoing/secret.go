@@ -49,7 +49,7 @@ func (d *delivery) addSecrets(rd *store.Reader, req *crm.Request) (mail.Message,
 		if err != nil {
 			return m, err
 		}
-		url := d.sender.settings.BaseURL() + path
+		url := d.sender.settings.URLs.HeadOffice() + path
 		m.Text = strings.ReplaceAll(m.Text, Placeholder(name), url)
 		m.HTML = strings.ReplaceAll(m.HTML, Placeholder(name), html.EscapeString(url))
 	}

@@ -33,14 +33,12 @@ type MailSecrets struct {
 type MailServerInput struct {
 	MailServer
 	MailSecrets
-	WebAddress string `json:"web_address,omitempty" doc:"URL of head office for links in emails. Default: this master's address."`
-	TestTo     string `json:"test_to,omitempty" doc:"Send a test email to this address first, and save nothing if that fails"`
+	TestTo string `json:"test_to,omitempty" doc:"Send a test email to this address first, and save nothing if that fails"`
 }
 
 // MailServerStatus describes how the company sends email. Server is empty if it has no server of its own.
 type MailServerStatus struct {
 	MailServer
-	WebAddress  string `json:"web_address,omitempty"`
-	NodeAddress string `json:"node_address,omitempty" doc:"This node's web_address setting, which takes precedence for its links"`
-	Provider    bool   `json:"provider,omitempty" doc:"The hosting provider's server sends the email"`
+	URL      string `json:"url,omitempty" doc:"The URL of head office in links, from the url setting of the masters"`
+	Provider bool   `json:"provider,omitempty" doc:"The hosting provider's server sends the email"`
 }

@@ -2,12 +2,12 @@ package api
 
 import "time"
 
-// An Invitation is a single-use sign-in link. Either it was emailed to SentTo, or Path is the link's path,
-// which works at any node and must be kept secret.
+// An Invitation is a single-use sign-in link. Either it was emailed to SentTo, or URL is the link, which must be
+// kept secret.
 type Invitation struct {
-	Path      string    `json:"path,omitempty"`
+	URL       string    `json:"url,omitempty" doc:"Only a path if the node has no URL"`
 	SentTo    string    `json:"sent_to,omitempty"`
-	Postponed string    `json:"postponed,omitempty"` // why the email has to wait; Path is then set for a user, but not for a customer
+	Postponed string    `json:"postponed,omitempty"` // why the email has to wait; URL is then set for a user, but not for a customer
 	ExpiresAt time.Time `json:"expires_at"`
 }
 

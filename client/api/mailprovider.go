@@ -20,7 +20,6 @@ type MailProviderEndpoints struct {
 type MailProviderInput struct {
 	MailProviderSettings
 	ClientSecret string `json:"client_secret" format:"password" doc:"Stored encrypted at the masters, and never returned"`
-	WebAddress   string `json:"web_address,omitempty" doc:"URL of head office for the redirect URI. Default: the one in the links of emails."`
 }
 
 // A MailProvider is a provider with which users can connect mailboxes.

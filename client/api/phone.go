@@ -16,7 +16,7 @@ const (
 type PhoneSettings struct {
 	Provider   string `json:"provider" enum:"generic,twilio"`
 	Number     string `json:"number,omitempty"`      // the caller ID of outbound calls
-	PublicURL  string `json:"public_url,omitempty"`  // Twilio: the node's address as Twilio calls it, such as https://crm.example.com
+	PublicURL  string `json:"public_url,omitempty"`  // Twilio: the address that Twilio calls, if not the node's URL
 	AccountSID string `json:"account_sid,omitempty"` // Twilio: enables click to call
 	DialURL    string `json:"dial_url,omitempty"`    // generic: receives a DialRequest; Twilio: replaces https://api.twilio.com
 	Queue      string `json:"queue,omitempty"`       // ID of the queue for the tasks of missed calls

@@ -23,5 +23,5 @@ type NotificationSettings struct {
 
 // A CalendarLink gives a calendar program read access to a user's meetings, calls and tasks.
 type CalendarLink struct {
-	URL string `json:"url" doc:"Returned only once. It is a path if the company has no web address."`
+	URL string `json:"url" doc:"Returned only once. It is a path if no master has a URL."`
 }

@@ -111,7 +111,7 @@ func newInputFixture(t *testing.T) *inputFixture {
 	b.portal = &client.Client{BaseURL: n.Client.BaseURL + "/portal", HTTP: &http.Client{Jar: jar}}
 	var invitation api.Invitation
 	b.post(b.staff, "contact/"+b.recordID("contact")+"/invitation", struct{}{}, &invitation)
-	_, link, _ := strings.Cut(invitation.Path, "#link=")
+	_, link, _ := strings.Cut(invitation.URL, "#link=")
 	b.post(b.portal, "session", map[string]string{"link": link}, new(api.PortalCustomer))
 	return b
 }

@@ -96,7 +96,7 @@ func checkDebugBundleHasNoSecrets(t *testing.T, d *testNode, dir string) {
 	mustRun(t, d, "record", "search", canaries[4])
 	password, config, bundle := filepath.Join(dir, "mail.password"), filepath.Join(dir, "tradepost.yaml"), filepath.Join(t.TempDir(), "debug.tar.gz")
 	must(t, os.WriteFile(password, []byte(canaries[3]), 0o600))
-	const settings = "dir: %s\ncity: Allowedville\nweb_address: https://hq.example.com\n" +
+	const settings = "dir: %s\ncity: Allowedville\nurl: https://hq.example.com\n" +
 		"host:\n  mail: {server: 'mail.example.com:587', from: %s, user: %s, password_file: %s}\n"
 	must(t, os.WriteFile(config, fmt.Appendf(nil, settings, dir, canaries[1], canaries[2], password), 0o600))
 	canaries = append(canaries, strings.TrimSpace(string(readFile(t, d.tokenFile))), strings.TrimSpace(mustRun(t, d, "node", "add", "hq")))

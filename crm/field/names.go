@@ -497,7 +497,6 @@ const (
 	Vendor               = "vendor"
 	Version              = "version"
 	Weaknesses           = "weaknesses"
-	WebAddress           = "web_address"
 	Website              = "website"
 	Weight               = "weight"
 	Width                = "width"

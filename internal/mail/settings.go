@@ -96,10 +96,3 @@ func IsLoopback(host string) bool {
 	ip, _ := netip.ParseAddr(host)
 	return host == "localhost" || ip.IsLoopback()
 }
-
-// IsBaseURL reports whether text is an HTTP or HTTPS URL without a path, as links in emails need it.
-func IsBaseURL(text string) bool {
-	u, err := url.Parse(text)
-	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http") && u.User == nil &&
-		strings.Trim(u.Path, "/") == "" && !strings.ContainsAny(text, "?#")
-}

@@ -143,7 +143,7 @@ func invitation(ctx context.Context, o *org, n server.Hosted, email string) (api
 		return out, o.save(func(r *record) { r.Setup = link }) // the node closes when it is idle
 	}
 	in, err := n.Invite(ctx, email)
-	return api.OrgInvitation{Org: s.toAPI(), Link: o.url() + in.Path, ExpiresAt: in.ExpiresAt}, err
+	return api.OrgInvitation{Org: s.toAPI(), Link: in.URL, ExpiresAt: in.ExpiresAt}, err
 }
 
 // withNode calls f with o's node. If the node is closed, it runs only for f, and serves no clients.

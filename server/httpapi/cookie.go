@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 )
 
 // Cookie names. cookieChallenge identifies a pending authentication step, such as a passkey challenge.
@@ -63,10 +64,14 @@ func (cs cookies) get(r *http.Request, name string) string {
 	return c.Value
 }
 
-func clientInfo(r *http.Request) identity.Client {
-	scheme := "https://"
-	if isLocalHTTP(r) {
-		scheme = "http://"
+// clientInfo describes the browser. Its origin is the node's URL, so that passkeys and redirects do not depend on the
+// Host header. Loopback is the exception: it has several names, and passkeys work only for localhost.
+func clientInfo(x *exchange) identity.Client {
+	origin := x.call.App.Env().URL()
+	if origin == "" || nodeurl.IsLoopback(origin) {
+		if origin = "https://" + x.r.Host; isLocalHTTP(x.r) {
+			origin = "http://" + x.r.Host
+		}
 	}
-	return identity.Client{Address: clientIP(r), UserAgent: r.UserAgent(), Origin: scheme + r.Host}
+	return identity.Client{Address: clientIP(x.r), UserAgent: x.r.UserAgent(), Origin: origin}
 }

@@ -70,7 +70,7 @@ func (s *Server) signInDemo(x *exchange, r *http.Request) error {
 		if subtle.ConstantTimeCompare(key, []byte(secret)) != 1 {
 			continue
 		}
-		result, err := s.cfg.Accounts.Authenticator.SignInDemo(x.ctx(), clientInfo(r), user)
+		result, err := s.cfg.Accounts.Authenticator.SignInDemo(x.ctx(), clientInfo(x), user)
 		if err := s.completeSignIn(x, result, err); err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel/email"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
@@ -56,7 +57,7 @@ func emailRoutes(cfg *Config) []route {
 }
 
 func authorizeMailbox(x *exchange, in api.MailboxAuthorization) (api.MailboxRedirect, error) {
-	return email.AuthorizeMailbox.Call(x.ctx(), &x.call, email.AuthorizeInput{Mailbox: in, Origin: clientInfo(x.r).Origin})
+	return email.AuthorizeMailbox.Call(x.ctx(), &x.call, email.AuthorizeInput{Mailbox: in, Origin: clientInfo(x).Origin})
 }
 
 // A mailReturnPage is the data of mailreturn.html.
@@ -73,7 +74,7 @@ func returnFromMailProvider(x *exchange, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if host, own := next.Hostname(), (&url.URL{Host: r.Host}).Hostname(); strings.EqualFold(host, own) || mail.IsLoopback(host) {
+	if host, own := next.Hostname(), nodeurl.Host(clientInfo(x).Origin); strings.EqualFold(host, own) || mail.IsLoopback(host) {
 		http.Redirect(x, r, next.String(), http.StatusSeeOther)
 		return nil
 	}

@@ -18,7 +18,7 @@ func (s *signInServer) enableMail(t *testing.T) *smtpsink.Sink {
 	return sink
 }
 
-var linkSecret = regexp.MustCompile(`https://lisbon\.example\.com/\S+#\w+=(\w+)\n`)
+var linkSecret = regexp.MustCompile(`http://127\.0\.0\.1:\d+/\S+#\w+=(\w+)\n`)
 
 // A user invited by email signs in with the link in the message. The link is not returned to the inviter.
 func TestInvite_ByEmail(t *testing.T) {
@@ -37,7 +37,7 @@ func TestInvite_ByEmail(t *testing.T) {
 	email := sink.Next(t)
 	sentToAna := invitation.SentTo == "ana@example.com" && email.To == "ana@example.com"
 	inSlovak := strings.HasPrefix(email.Text, "Dobrý deň, ana")
-	if invitation.Path != "" || !sentToAna || !strings.Contains(email.Subject, "Acme") || !inSlovak {
+	if invitation.URL != "" || !sentToAna || !strings.Contains(email.Subject, "Acme") || !inSlovak {
 		t.Errorf("got response %+v and email %+v, want a Slovak email to ana and no link in the response", invitation, email)
 	}
 	secret := linkSecret.FindStringSubmatch(email.Text)
@@ -55,6 +55,6 @@ func TestInvite_ByEmail(t *testing.T) {
 func (s *testServer) setMailServer(addr string) {
 	s.tb.Helper()
 	server := api.MailServer{Server: addr, From: "Acme <service@example.com>"}
-	_, err := s.hq.Client.Company().SetMailServer(s.tb.Context(), api.MailServerInput{MailServer: server, WebAddress: "https://lisbon.example.com"})
+	_, err := s.hq.Client.Company().SetMailServer(s.tb.Context(), api.MailServerInput{MailServer: server})
 	must(s.tb, err)
 }

@@ -54,7 +54,6 @@ func TestOperate(t *testing.T) {
 			record(actor, "thaws", n)
 			return thaw(ctx, actor, n)
 		}
-		c.Peers.Remove = func(ctx context.Context, id string) error { record("remove", id); return peers.Remove(ctx, id) }
 		c.Peers.TransferLeadership = func(ctx context.Context, id string) error {
 			record("transfer", id)
 			return peers.TransferLeadership(ctx, id)
@@ -85,7 +84,7 @@ func TestOperate(t *testing.T) {
 	})
 	want := `[{"Site":"hq"},[],[{"id":"node-1","address":"` + peers[0].Address + `","suffrage":"voter","leader":true}],` +
 		`true,"tpj1.","lisbon","replica",2,[{"a":"a","b":"b","rtt_ms":80,"cut":true,"bytes":5}],` +
-		`["remove node/2","transfer node-3","ana thaws 7","cut Porto","heal"]]`
+		`["transfer node-3","ana thaws 7","cut Porto","heal"]]`
 	if string(got) != want || !strings.HasPrefix(peers[0].Address, "127.0.0.1:") {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

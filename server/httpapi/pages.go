@@ -180,7 +180,7 @@ func totpWithQRCode(t auth.TOTP, email string) (api.TOTPEnrollment, error) {
 
 // beginOpenID handles GET /signin/openid/{provider}?again= by redirecting the browser to the provider.
 func (s *Server) beginOpenID(x *exchange, r *http.Request) error {
-	providerURL, secret, err := s.cfg.Accounts.Authenticator.BeginOpenID(r.Context(), clientInfo(r), r.PathValue("provider"), r.URL.Query().Get("again") != "")
+	providerURL, secret, err := s.cfg.Accounts.Authenticator.BeginOpenID(r.Context(), clientInfo(x), r.PathValue("provider"), r.URL.Query().Get("again") != "")
 	if code := crm.CodeOf(err); code == crm.CodeUnavailable || code == egress.CodeRefused {
 		s.log.Warn("OpenID provider is unavailable for sign-in", "provider", r.PathValue("provider"), "error", cmp.Or(errors.Unwrap(err), err))
 	}
@@ -197,7 +197,7 @@ func (s *Server) finishOpenID(x *exchange, r *http.Request) error {
 	provider, challenge := r.PathValue("provider"), s.cookies.get(r, cookieChallenge)
 	q := r.URL.Query()
 	state, code := q.Get("state"), q.Get("code")
-	result, err := s.cfg.Accounts.Authenticator.FinishOpenID(r.Context(), clientInfo(r), provider, challenge, state, code)
+	result, err := s.cfg.Accounts.Authenticator.FinishOpenID(r.Context(), clientInfo(x), provider, challenge, state, code)
 	if err = s.completeSignIn(x, result, err); err != nil {
 		if e, ok := errors.AsType[*crm.Error](err); !ok || e.Code != crm.CodeUnauthorized {
 			return err

@@ -62,16 +62,16 @@ type customerSessions struct {
 }
 
 func (s customerSessions) requestLink(x *exchange, in api.SignInLinkRequest) error {
-	return s.accounts.RequestLink(x.ctx(), clientInfo(x.r), in)
+	return s.accounts.RequestLink(x.ctx(), clientInfo(x), in)
 }
 
 func (s customerSessions) signIn(x *exchange, in api.PortalSignInRequest) (out api.PortalCustomer, err error) {
 	portal := s.accounts.Portal
 	var customer identity.PortalSignInResult
 	if in.Link != "" {
-		customer, err = portal.SignInWithLink(x.ctx(), clientInfo(x.r), in.Link)
+		customer, err = portal.SignInWithLink(x.ctx(), clientInfo(x), in.Link)
 	} else {
-		customer, err = portal.SignIn(x.ctx(), clientInfo(x.r), in.Email, in.Password)
+		customer, err = portal.SignIn(x.ctx(), clientInfo(x), in.Email, in.Password)
 	}
 	if !customer.ID.IsZero() {
 		out = api.PortalCustomer{ID: x.call.Disclose("contact", customer.ID), Name: customer.Name}

@@ -30,7 +30,7 @@ func (m *permissionMatrix) invite(t *testing.T, contact string) string {
 	t.Helper()
 	var invitation api.Invitation
 	must(t, json.Unmarshal([]byte(m.do(t, "system", "POST", "/api/v1/contact/"+contact+"/invitation", "{}", 201)), &invitation))
-	_, secret, ok := strings.Cut(invitation.Path, "/portal/#link=")
+	_, secret, ok := strings.Cut(invitation.URL, "/portal/#link=")
 	if !ok {
 		t.Fatalf("no link in %+v", invitation)
 	}

@@ -40,7 +40,7 @@ func TestSchedule(t *testing.T) {
 		s.advance(elapsed)
 		must(t, s.server.Config().Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{}))
 		for range want {
-			if l := sink.Next(t); l.Subject != "Accounts" || len(l.Files) != 1 || !strings.Contains(l.Text, "https://lisbon.example.com/app/reports/"+report) {
+			if l := sink.Next(t); l.Subject != "Accounts" || len(l.Files) != 1 || !strings.Contains(l.Text, s.hq.Client.BaseURL+"/app/reports/"+report) {
 				t.Errorf("unexpected email: %+v", l)
 			}
 		}

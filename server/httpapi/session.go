@@ -22,9 +22,9 @@ func (s *Server) signIn(x *exchange, in api.SignInRequest) (api.Session, error) 
 	var result identity.SignInResult
 	var err error
 	if authenticator := s.cfg.Accounts.Authenticator; in.Invitation != "" {
-		result, err = authenticator.AcceptInvitation(x.ctx(), clientInfo(x.r), in.Invitation, in.Password, in.Code)
+		result, err = authenticator.AcceptInvitation(x.ctx(), clientInfo(x), in.Invitation, in.Password, in.Code)
 	} else {
-		result, err = authenticator.SignIn(x.ctx(), clientInfo(x.r), x.toLogin(in.Authentication))
+		result, err = authenticator.SignIn(x.ctx(), clientInfo(x), x.toLogin(in.Authentication))
 	}
 	return accounts.ToAPISession(result.Session, result.Session.ID), s.completeSignIn(x, result, err)
 }
@@ -63,11 +63,11 @@ func (s *Server) setUp(x *exchange, in api.SetupRequest) error {
 }
 
 func (s *Server) requestPasswordReset(x *exchange, in api.SignInLinkRequest) error {
-	return s.cfg.Accounts.RequestPasswordReset(x.ctx(), clientInfo(x.r), in)
+	return s.cfg.Accounts.RequestPasswordReset(x.ctx(), clientInfo(x), in)
 }
 
 func (s *Server) beginPasskey(x *exchange, _ app.None) (*protocol.CredentialAssertion, error) {
-	options, secret, err := s.cfg.Accounts.Authenticator.BeginPasskeySignIn(clientInfo(x.r))
+	options, secret, err := s.cfg.Accounts.Authenticator.BeginPasskeySignIn(clientInfo(x))
 	if err == nil {
 		s.cookies.set(x, x.r, cookieChallenge, secret)
 	}
@@ -96,7 +96,7 @@ func (s *Server) reauthenticate(x *exchange, in api.Authentication) (api.Session
 	if err != nil {
 		return api.Session{}, err
 	}
-	result, err := s.cfg.Accounts.Authenticator.Reauthenticate(x.ctx(), clientInfo(x.r), session, x.toLogin(in))
+	result, err := s.cfg.Accounts.Authenticator.Reauthenticate(x.ctx(), clientInfo(x), session, x.toLogin(in))
 	if err == nil {
 		s.cookies.set(x, x.r, cookieSession, result.Secret)
 	}
@@ -135,7 +135,7 @@ func (s *Server) beginCredential(x *exchange, in api.BeginCredentialRequest) (ou
 	var secret string
 	switch authenticator := s.cfg.Accounts.Authenticator; in.Kind {
 	case "passkey":
-		out.CredentialCreation, secret, err = authenticator.BeginPasskeyRegistration(x.ctx(), clientInfo(x.r), user)
+		out.CredentialCreation, secret, err = authenticator.BeginPasskeyRegistration(x.ctx(), clientInfo(x), user)
 	case "totp":
 		var totp auth.TOTP
 		if totp, secret, err = authenticator.BeginTOTP(); err == nil {
@@ -160,9 +160,9 @@ func (s *Server) addCredential(x *exchange, in api.CredentialRequest) (out api.A
 	var renewed identity.SignInResult
 	switch out.Kind = in.Kind; in.Kind {
 	case "password":
-		renewed, err = authenticator.ChangePassword(x.ctx(), clientInfo(x.r), session, user, p.Password)
+		renewed, err = authenticator.ChangePassword(x.ctx(), clientInfo(x), session, user, p.Password)
 	case "passkey":
-		err = authenticator.AddPasskey(x.ctx(), clientInfo(x.r), user, p.FlowSecret, p.Passkey, app.Truncate(in.Name))
+		err = authenticator.AddPasskey(x.ctx(), clientInfo(x), user, p.FlowSecret, p.Passkey, app.Truncate(in.Name))
 	case "totp":
 		out.RecoveryCodes, err = authenticator.AddTOTP(x.ctx(), user, p.FlowSecret, p.Code, app.Truncate(in.Name))
 	default:

@@ -304,7 +304,7 @@ func TestSignIn_Invitation(t *testing.T) {
 	invite := func(body string) string {
 		var invitation api.Invitation
 		must(t, json.Unmarshal([]byte(s.do(t, "system", "POST", "/api/v1/user/"+s.ana+"/invitation", body, 201)), &invitation))
-		_, secret, _ := strings.Cut(invitation.Path, "=")
+		_, secret, _ := strings.Cut(invitation.URL, "=")
 		return secret
 	}
 	accept := func(secret string, status int, text string) {

@@ -205,7 +205,11 @@ func (s *Server) embedForm(x *exchange, in embedInput) (out api.FormEmbed, err e
 	if err != nil {
 		return out, err
 	}
-	out.URL = strings.TrimRight(cmp.Or(s.cfg.App.Env().Mail.WebAddress, clientInfo(x.r).Origin), "/") + "/forms/" + form.Name
+	urls, err := s.cfg.App.URLs(x.ctx())
+	if err != nil {
+		return out, err
+	}
+	out.URL = cmp.Or(urls.Public(), clientInfo(x).Origin) + "/forms/" + form.Name
 	height := 340 + 85*len(form.Fields)
 	out.IFrame = fmt.Sprintf(`<iframe src="%s" title="%s" width="100%%" height="%d" style="border:0"></iframe>`,
 		html.EscapeString(out.URL), html.EscapeString(form.Title), height)

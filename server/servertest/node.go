@@ -160,7 +160,7 @@ func (n *Node) AddRelay(t testing.TB) *Node {
 func (n *Node) SetMailServer(t testing.TB, addr, from string) {
 	t.Helper()
 	server := api.MailServer{Server: addr, From: from, Branches: true}
-	_, err := n.Client.Company().SetMailServer(t.Context(), api.MailServerInput{MailServer: server, WebAddress: "https://crm.example.com"})
+	_, err := n.Client.Company().SetMailServer(t.Context(), api.MailServerInput{MailServer: server})
 	Must(t, err)
 }
 

@@ -95,7 +95,7 @@ func startCampaignSink(t *testing.T, holdEvery int) (s *campaignSink, addr strin
 func configureSignedMail(ctx context.Context, t *testing.T, c *Cluster, server string) string {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	must(t, err)
-	in := api.MailServerInput{WebAddress: "https://crm.example.com"}
+	in := api.MailServerInput{}
 	in.Server, in.From, in.DKIMSelector = server, "news@example.com", "news"
 	in.DKIMKey = string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}))
 	cl, err := c.Masters[0].Client()

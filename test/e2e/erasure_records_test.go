@@ -210,7 +210,7 @@ func (e *employer) addPortalUser() *individual {
 	p := e.addContact(e.nextProfile(), true)
 	invitation, err := e.node.Customers().Invite(e.ctx, p.id)
 	must(e.t, err)
-	_, link, _ := strings.Cut(invitation.Path, "link=")
+	_, link, _ := strings.Cut(invitation.URL, "link=")
 	browser := client.Client{BaseURL: e.node.BaseURL, HTTP: e.node.HTTP}
 	must(e.t, browser.Do(e.ctx, "POST", "/portal/api/v1/session", api.PortalSignInRequest{Link: link}, nil))
 	return p

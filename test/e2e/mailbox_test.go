@@ -335,7 +335,6 @@ func TestMailbox_LargeAttachmentDoesNotStallEdits(t *testing.T) {
 }
 
 func connectWithProvider(t *testing.T, cl *client.Client, provider *oauthserver.Server, in api.MailProviderInput, accessToken string) error {
-	in.WebAddress = "https://crm.example.com"
 	must(t, Await(t.Context(), "the keys of the new cluster", func() (bool, error) {
 		_, err := cl.Mailboxes().SetProvider(t.Context(), "google", in)
 		return crm.CodeOf(err) != fieldcrypt.CodeNoKeys, err

@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
@@ -82,7 +83,7 @@ func authorizeMailbox(ctx context.Context, c *app.Call, in AuthorizeInput) (out 
 	if err != nil {
 		return out, err
 	}
-	if !mail.IsBaseURL(in.Origin) {
+	if nodeurl.Check(in.Origin) != nil {
 		return out, app.Invalid("Host", "%q is not the address of a node", app.Truncate(in.Origin))
 	}
 	box := &in.Mailbox.MailboxInput

@@ -5,14 +5,13 @@ import (
 	"context"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/mailboxes"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -34,7 +33,7 @@ type ProviderInput struct {
 func listProviders(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.MailProvider], err error) {
 	err = queue.Read(ctx, c, func(rd *store.Reader) error {
 		for _, name := range providerNames {
-			if p, err := mailboxes.FindProvider(rd, name); err != nil {
+			if p, err := findProvider(rd, name); err != nil {
 				return err
 			} else if p != nil {
 				out.Items = append(out.Items, p.MailProvider)
@@ -45,9 +44,38 @@ func listProviders(ctx context.Context, c *app.Call, _ app.None) (out api.Items[
 	return out, err
 }
 
+// findProvider returns a registration, or nil. Its redirect URI must match the provider's copy, so it changes only
+// when no master has that URL any longer, as after a restore or a move.
+func findProvider(rd *store.Reader, name string) (*mailboxes.Provider, error) {
+	p, err := mailboxes.FindProvider(rd, name)
+	if p == nil || err != nil {
+		return nil, err
+	}
+	fleet, err := discovery.Read(rd)
+	hasURI := func(n discovery.Node) bool { return n.Master && n.URL+api.MailRedirectPath == p.RedirectURI }
+	if url := fleet.HeadOfficeURL(""); url != "" && !slices.ContainsFunc(fleet.Nodes, hasURI) {
+		p.RedirectURI = url + api.MailRedirectPath
+	}
+	return p, err
+}
+
+// redirectURI returns that of the existing registration, or else one at head office.
+func (in ByProvider) redirectURI(ctx context.Context, c *app.Call) (string, error) {
+	if p, err := readProvider(ctx, c, in.Name); err == nil {
+		return p.RedirectURI, nil
+	} else if crm.CodeOf(err) != crm.CodeInvalid {
+		return "", err
+	}
+	urls, err := c.App.URLs(ctx)
+	if err == nil && urls.HeadOffice() == "" {
+		err = app.Invalid("url", "this node does not know its address for links; start it with --url")
+	}
+	return urls.HeadOffice() + api.MailRedirectPath, err
+}
+
 func readProvider(ctx context.Context, c *app.Call, name string) (p *mailboxes.Provider, err error) {
 	err = queue.Read(ctx, c, func(rd *store.Reader) error {
-		p, err = mailboxes.FindProvider(rd, name)
+		p, err = findProvider(rd, name)
 		return err
 	})
 	if p == nil && err == nil {
@@ -58,12 +86,13 @@ func readProvider(ctx context.Context, c *app.Call, name string) (p *mailboxes.P
 
 // SetProvider saves the company's OAuth client. The mailboxes that were waiting for it try again at once.
 func SetProvider(ctx context.Context, c *app.Call, in ProviderInput) (out api.MailProvider, err error) {
-	settings, err := company.ReadMail(ctx, c.App)
-	in.Body.WebAddress = strings.TrimRight(cmp.Or(in.Body.WebAddress, settings.BaseURL()), "/")
-	if err := cmp.Or(err, checkProvider(in.Name, in.Body)); err != nil {
+	if err := checkProvider(in.Name, in.Body); err != nil {
 		return out, err
 	}
-	out = api.MailProvider{Name: in.Name, MailProviderSettings: in.Body.MailProviderSettings, RedirectURI: in.Body.WebAddress + api.MailRedirectPath}
+	out = api.MailProvider{Name: in.Name, MailProviderSettings: in.Body.MailProviderSettings}
+	if out.RedirectURI, err = in.redirectURI(ctx, c); err != nil {
+		return out, err
+	}
 	v := queue.Values{crm.MailProviderSettings: jsonValue(out), crm.MailProviderSecret: crm.TextValue(in.Body.ClientSecret)}
 	if err := in.save(ctx, c, v); err != nil {
 		return out, err
@@ -125,8 +154,6 @@ func checkProvider(name string, in api.MailProviderInput) error {
 		return app.Invalid("client_id", "enter the client ID and the client secret")
 	case name == mailboxes.Microsoft && !tenantPattern.MatchString(in.Tenant):
 		return app.Invalid("tenant", "enter the directory (tenant) ID of the registration")
-	case !mail.IsBaseURL(in.WebAddress) || !mail.IsTokenURL(in.WebAddress):
-		return app.Invalid("web_address", "enter the https address of head office, such as https://crm.example.com")
 	case e == nil:
 	case !mail.IsTokenURL(e.AuthURL) || !mail.IsTokenURL(e.TokenURL) || cmp.Or(mail.CheckServer(e.IMAP, false), mail.CheckServer(e.SMTP, false)) != nil:
 		return app.Invalid("endpoints", "give two https URLs, and two servers as host:port")

@@ -195,6 +195,11 @@ func (s *Service) Dial(ctx context.Context, c *app.Call, in api.NewCall) (out ap
 	if err != nil {
 		return out, err
 	}
+	urls, err := c.App.URLs(ctx)
+	if err != nil {
+		return out, err
+	}
+	l.PublicURL = cmp.Or(l.PublicURL, urls.Public())
 	request, err := providers[l.Provider].dial(l, secret, call, c.App.Now())
 	if err != nil {
 		return out, err

@@ -2,6 +2,7 @@ package phone
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,7 +74,7 @@ func (s *Service) Receive(ctx context.Context, c *app.Call, in Webhook) (reply a
 	if err != nil || len(body) > maxEventBytes {
 		return reply, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: "the event is incomplete or larger than 32 KiB"}
 	}
-	ev, reply, err := l.authenticate(c.App, message{l.PublicURL + in.URI, in.Header, body})
+	ev, reply, err := l.authenticate(c.App, message{cmp.Or(l.PublicURL, c.App.Env().URL()) + in.URI, in.Header, body})
 	if ev == nil || err != nil {
 		return reply, err
 	}

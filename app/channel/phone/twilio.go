@@ -44,7 +44,7 @@ var twilioWithheld = []string{"+266696687", "+7378742833", "+2562533", "+8656696
 
 func (twilio) check(in api.PhoneLine, agents []agent) error {
 	switch i := slices.IndexFunc(agents, func(a agent) bool { return a.number == "" }); {
-	case in.PublicURL == "" || strings.Count(in.PublicURL, "/") != 2:
+	case in.PublicURL != "" && strings.Count(in.PublicURL, "/") != 2:
 		return app.Invalid("public_url", "give the address at which Twilio reaches the node, without a path, such as https://crm.example.com")
 	case in.AccountSID != "" && crm.SplitPhone(in.Number).E164() == "":
 		return app.Invalid("number", "to start calls, give the line's number in international format")

@@ -204,11 +204,14 @@ func InvitationWriter(cl *client.Client, in api.Invitation) func(io.Writer) {
 			fmt.Fprintln(w, "sent to", in.SentTo)
 			return
 		}
-		if in.Path == "" {
+		if in.URL == "" {
 			fmt.Fprintln(w, "The node keeps trying to email the link:", in.Postponed)
 			return
 		}
-		fmt.Fprintln(w, strings.TrimRight(cl.BaseURL, "/")+in.Path)
+		if strings.HasPrefix(in.URL, "/") { // the node has no URL
+			fmt.Fprint(w, strings.TrimRight(cl.BaseURL, "/"))
+		}
+		fmt.Fprintln(w, Sanitize(in.URL))
 		if in.Postponed != "" {
 			fmt.Fprintf(w, "You can share this link yourself. The node keeps trying to email it: %s\n", in.Postponed)
 		}

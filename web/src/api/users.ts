@@ -77,5 +77,5 @@ export const invite = async (user: string, resetCredentials: boolean, sendEmail 
   return invitation;
 };
 
-// invitationUrl returns the URL of an invitation on the node that serves this page.
-export const invitationUrl = (invitation: Invitation) => `${window.location.origin}${invitation.path}`;
+// invitationUrl returns the link of an invitation. A node without a URL returns only a path.
+export const invitationUrl = (invitation: Invitation) => new URL(invitation.url ?? "", location.origin).href;

@@ -78,12 +78,11 @@ func userInvite(c *cli.Env) *cobra.Command {
 	var reset, sendEmail bool
 	cmd := withUser(c, &cobra.Command{
 		Use: "invite EMAIL", Short: "Create an invitation link for a user",
-		Long: `Print a link that lets a user set a password. The link works once, at the user's own site or
-at a master, and expires after 3 days. It replaces any earlier link. It is a secret, so
-share it only with the user.
+		Long: `Print a link that lets a user set a password. It leads to the user's branch, or to head office
+if they have none or their roles reach beyond it. It works once, expires after 3 days, and
+replaces any earlier link. It is a secret, so share it only with the user.
 
-With --send-email, the node emails the link instead. This requires a mail server in the
-node's configuration.`,
+With --send-email, the node emails the link instead. This requires a mail server.`,
 		Example: "  tradepost user invite ana@example.com --send-email\n  tradepost user invite ana@example.com --reset",
 	}, func(cmd *cobra.Command, cl *client.Client, user api.Record) error {
 		invitation, err := cl.Users().Invite(cmd.Context(), user.ID, reset, sendEmail)

@@ -1,7 +1,9 @@
 package access
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -84,8 +86,9 @@ func userAdd(c *cli.Env) *cobra.Command {
 		Use: "add EMAIL", Short: "Add a user", Args: cli.WantArgs("EMAIL"),
 		Long: `Add a user. A user without a role has no access. A site manager must pass their own
 site, and only roles that head office has delegated to it.`,
-		Example: `  tradepost user add ana@example.com --name "Ana Reis" --site lisbon --role sales --team north`,
+		Example: `  tradepost user add ana@example.com --name "Ana Reis" --site lisbon --role sales --invite`,
 	}
+	invite := cmd.Flags().Bool("invite", false, "also create an invitation, and print its link instead of the user")
 	user.register(c, cmd)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -93,7 +96,11 @@ site, and only roles that head office has delegated to it.`,
 		if fields["email"] = args[0]; user.name == "" {
 			fields["name"] = args[0]
 		}
-		err := cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+		run := cli.RunEdit
+		if *invite {
+			run = addAndInvite
+		}
+		err := run(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 			if err := checkRolesExist(ctx, api, user.roles); err != nil {
 				return client.EditResult{}, err
 			}
@@ -108,6 +115,32 @@ site, and only roles that head office has delegated to it.`,
 		return err
 	}
 	return cmd
+}
+
+// addAndInvite is like cli.RunEdit for an edit that adds a user, but prints an invitation.
+func addAndInvite(
+	c *cli.Env, cmd *cobra.Command, wait *cli.WaitFlag,
+	add func(context.Context, *client.Client, client.Wait) (client.EditResult, error),
+) error {
+	w, err := wait.Duration(c.Timeout)
+	if err != nil {
+		return err
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	added, err := add(cmd.Context(), cl, w)
+	if err != nil {
+		return err
+	}
+	invitation, err := cl.Users().Invite(cmd.Context(), added.Item.ID, false, false)
+	if err != nil {
+		return fmt.Errorf("the user was added, but not invited; run `tradepost user invite`: %w", err)
+	}
+	c.Note("Added %s. Send them this link, which works once within 3 days:", added.Item.Text(field.Email))
+	err = c.Print(cli.NewDetail(invitation), cli.InvitationWriter(cl, invitation))
+	return cmp.Or(err, cli.CheckOutcomeReceived(w, added.Outcome))
 }
 
 func userList(c *cli.Env) *cobra.Command {

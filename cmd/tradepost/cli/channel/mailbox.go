@@ -199,7 +199,6 @@ func mailboxRegister(c *cli.Env) *cobra.Command {
 	f.StringVar(&in.ClientID, "client-id", "", "ID of the OAuth client")
 	f.StringVar(&secretFile, "secret-file", "", "file with the client secret, or - for standard input")
 	f.StringVar(&in.Tenant, "tenant", "", "directory ID or domain, for microsoft")
-	f.StringVar(&in.WebAddress, "web-address", "", "URL of head office (default: the one in the links of emails)")
 	f.BoolVar(&remove, "remove", false, "remove the registration")
 	return cmd
 }

@@ -64,7 +64,7 @@ func phoneSet(c *cli.Env) *cobra.Command {
 		{&line.Number, "number", "caller ID of outbound calls"},
 		{&line.Queue, "queue", "ID of the queue for the tasks of missed calls"},
 		{&line.DialURL, "dial-url", "URL at which the provider starts calls"},
-		{&line.PublicURL, "public-url", "address at which Twilio reaches the node"},
+		{&line.PublicURL, "public-url", "address at which Twilio reaches the node (default: its URL)"},
 		{&line.AccountSID, "account-sid", "Twilio account that starts calls"},
 	}
 	for _, s := range settings {

@@ -65,13 +65,13 @@ export function MailServerPage() {
   );
 }
 
-function MailServerForm({ status: { provider, node_address, ...saved } }: { status: Api["MailServerStatus"] }) {
+function MailServerForm({ status: { provider, url, ...saved } }: { status: Api["MailServerStatus"] }) {
   const address = currentActor();
   const [draft, setDraft] = useState<Partial<Input>>();
   const [removing, setRemoving] = useState(false);
   // A password reaches branches only if the admin asks for it.
   const branches = !!saved.branches && !(draft?.user && !saved.user);
-  const values: Input = { web_address: location.origin, ...saved, from: saved.from || address, branches, ...draft };
+  const values: Input = { ...saved, from: saved.from || address, branches, ...draft };
   const mailboxes = useQuery(mailboxesQuery).data?.filter((m) => m.kind !== "personal" && m.connection?.smtp) ?? [];
   const usesMailbox = !!values.mailbox;
   const chooseMailbox = (mailbox: string) => {
@@ -136,15 +136,14 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
             />
           </SimpleGrid>
           <TextInput
-            {...input("web_address")}
-            {...(node_address && { value: node_address, disabled: true })}
+            value={url ?? ""}
             label={i18n.t("Web address")}
             description={i18n.t(
               "Links in emails start with this address, so their recipients must be able to open it.",
             )}
-            required
+            readOnly
           />
-          {isLoopback(node_address || values.web_address) && values.server && !isLoopback(values.server) && (
+          {isLoopback(url) && values.server && !isLoopback(values.server) && (
             <Alert color="yellow">
               {i18n.t("This address works only on this computer. Other people cannot open the links in your emails.")}
             </Alert>

@@ -182,7 +182,6 @@ function LineDialog({
           label={i18n.t("Public URL of the node")}
           type="url"
           placeholder="https://crm.example.com"
-          required
           {...bind("public_url")}
         />
       )}

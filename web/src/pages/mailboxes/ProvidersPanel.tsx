@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Button, Group, Stack, Text, TextInput } from "@mantine/core";
 import { useSetState } from "@mantine/hooks";
-import { useMutation } from "@tanstack/react-query";
+import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api } from "../../api/client";
 import { queryClient } from "../../api/hooks";
@@ -41,8 +41,8 @@ export function ProvidersPanel({ providers }: { providers: Provider[] }) {
 }
 
 function ProviderDialog({ name, saved, onClose }: { name: string; saved?: Provider; onClose: () => void }) {
+  const headOffice = useQuery({ queryKey: ["mail-server"], queryFn: () => api.get("/mail-server") }).data?.url;
   const [values, change] = useSetState({
-    web_address: saved?.redirect_uri.slice(0, -redirectPath.length) ?? location.origin,
     client_id: saved?.client_id ?? "",
     tenant: saved?.tenant ?? "",
     client_secret: "",
@@ -66,14 +66,13 @@ function ProviderDialog({ name, saved, onClose }: { name: string; saved?: Provid
   });
   return (
     <ActionDialog title={providerLabels[name] ?? name} label={i18n.t("Save")} action={save} onClose={onClose}>
-      {input("web_address", i18n.t("Web address"))}
       <TextInput
         label={i18n.t("Redirect URI")}
         description={i18n.t(
           "Create a web application with this URI at the provider. Browsers at all branches must be able to open it.",
         )}
         readOnly
-        value={values.web_address.replace(/\/+$/, "") + redirectPath}
+        value={saved?.redirect_uri ?? (headOffice ? headOffice + redirectPath : "")}
         onFocus={(e) => e.currentTarget.select()}
       />
       {name === "microsoft" && input("tenant", i18n.t("Directory (tenant) ID"))}

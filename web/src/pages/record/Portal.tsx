@@ -12,19 +12,22 @@ export function PortalInvite({ id }: { id: string }) {
       <Button variant="default" loading={invite.isPending} onClick={() => invite.mutate()}>
         {i18n.t("Invite to portal")}
       </Button>
-      {invite.data?.path && (
+      {invite.data?.url && (
         <TextInput
           flex={1}
           readOnly
           label={i18n.t("Invitation link")}
-          description={i18n.t("The link works once and expires in 3 days. Share it only with this customer.")}
-          value={window.location.origin + invite.data.path}
+          description={
+            invite.data.url.includes("#") &&
+            i18n.t("The link works once and expires in 3 days. Share it only with this customer.")
+          }
+          value={new URL(invite.data.url, location.origin).href}
           onFocus={(e) => e.currentTarget.select()}
         />
       )}
       {invite.data?.postponed && (
         <Text role="status">
-          {invite.data.path
+          {invite.data.url
             ? i18n.t("The email is delayed. You can share the link yourself.")
             : i18n.t("The email is delayed. It will be sent automatically.")}
         </Text>

@@ -1,0 +1,123 @@
+package server_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+)
+
+const (
+	publicHQ      = "https://crm.example.com"
+	privateBranch = "https://lisbon.crm.internal"
+)
+
+func newPairWithURLs(t *testing.T) (hq, branch *servertest.Node) {
+	t.Helper()
+	hq = servertest.NewMaster(t, servertest.WithURL("https://CRM.example.com:443/"))
+	_, err := hq.Client.Territories().Add(t.Context(), "iberia", "Iberia", 0)
+	must(t, err)
+	return hq, hq.AddBranch(t, "lisbon", "iberia", servertest.WithURL(privateBranch))
+}
+
+func wantInvitation(t *testing.T, at *servertest.Node, user, base string) (secret string) {
+	t.Helper()
+	invitation, err := at.Client.Users().Invite(t.Context(), user, false, false)
+	secret, ok := strings.CutPrefix(invitation.URL, base+"/signin#invitation=")
+	if !ok {
+		t.Fatalf("got %q, %v, want a link to %s", invitation.URL, err, base)
+	}
+	return secret
+}
+
+func TestURL_InvitationLeadsWhereItWorks(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPairWithURLs(t)
+		admin, _ := hq.AddUser(t, "admin", "lisbon")
+		wantInvitation(t, hq, admin, publicHQ)
+		agent, _ := hq.AddUser(t, "service", "hq")
+		wantInvitation(t, hq, agent, publicHQ)
+
+		branch.Disconnect(t)
+		seller, _ := hq.AddUser(t, "sales", "lisbon")
+		login := map[string]string{"invitation": wantInvitation(t, hq, seller, privateBranch), "password": "ladder quartz violin"}
+		accept := func() error { return branch.Client.Do(t.Context(), "POST", "/api/v1/session", login, nil) }
+		if err := accept(); !strings.Contains(fmt.Sprint(err), "when the branch is online") {
+			t.Errorf("at an offline branch: got %v", err)
+		}
+		branch.Reconnect(t)
+		branch.Sync(t, hq)
+		must(t, accept())
+	})
+}
+
+func TestURL_CustomersGetNoPrivateLink(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPairWithURLs(t)
+		account := branch.Create(t, "account", api.Fields{"name": "Acme"})
+		contact := branch.Create(t, "contact", api.Fields{"last_name": "Reis", "email": "reis@acme.example", "account": account})
+		_, err := branch.Client.Customers().Invite(t.Context(), contact)
+		servertest.WantCode(t, err, crm.CodeInvalid)
+
+		server := api.MailServer{Server: "127.0.0.1:1", From: "crm@example.com"}
+		_, err = hq.Client.Company().SetMailServer(t.Context(), api.MailServerInput{MailServer: server})
+		must(t, err)
+		branch.Sync(t, hq)
+		if got, err := branch.Client.Customers().Invite(t.Context(), contact); got.URL != publicHQ+"/portal/" {
+			t.Errorf("got %+v, %v, want the portal of head office", got, err)
+		}
+	})
+}
+
+func TestURL_OfABranchNeedsApproval(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPairWithURLs(t)
+		user, _ := hq.AddUser(t, "sales", "lisbon")
+		approve := func(url string) error {
+			return hq.Client.Nodes().Approve(t.Context(), branch.Identity().Node, api.NodeApproval{URL: url})
+		}
+		awaitProblem := func(want bool) {
+			servertest.Eventually(t, func() error {
+				s, err := branch.Status(t.Context())
+				if slices.ContainsFunc(s.Problems, func(p api.NodeProblem) bool { return p.Code == "url_unapproved" }) != want {
+					return fmt.Errorf("got problems %v", s.Problems)
+				}
+				return err
+			})
+		}
+		const moved = "https://10.1.0.5"
+		servertest.WantCode(t, approve(moved), crm.CodeNotFound)
+		setURL(t, branch, publicHQ+":8443", hq)
+		servertest.WantCode(t, approve(publicHQ+":8443"), crm.CodeInvalid)
+		servertest.WantCode(t, approve(moved), crm.CodeGuard)
+
+		setURL(t, branch, moved, hq)
+		awaitProblem(true)
+		branch.Create(t, "account", api.Fields{"name": "Still working"})
+		wantInvitation(t, hq, user, privateBranch)
+		must(t, approve(moved))
+		wantInvitation(t, hq, user, moved)
+		awaitProblem(false)
+	})
+}
+
+func TestURL_LinksFollowAMaster(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPairWithURLs(t)
+		servertest.Eventually(t, hq.Keys().CheckCanEncrypt)
+		registration := map[string]string{"client_id": "id", "client_secret": "secret"}
+		must(t, hq.Client.Do(t.Context(), "PUT", "/api/v1/mail-providers/google", registration, nil))
+		const moved = "https://new.example.com"
+		setURL(t, hq, moved, branch)
+		var providers api.Items[api.MailProvider]
+		must(t, hq.Client.Do(t.Context(), "GET", "/api/v1/mail-providers", nil, &providers))
+		urls, err := branch.App().URLs(t.Context())
+		if urls.Public() != moved || providers.Items[0].RedirectURI != moved+api.MailRedirectPath {
+			t.Errorf("got %s, %+v, %v, want links to %s", urls.Public(), providers, err, moved)
+		}
+	})
+}
