@@ -18,6 +18,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/reload"
 )
 
 const regenerateCommand = "go test ./cmd/tradepost -run TestReference -update"
@@ -58,9 +59,10 @@ func cliReference(t *testing.T, page *strings.Builder) {
 
 func configReference(t *testing.T, page *strings.Builder) {
 	page.WriteString("# Configuration reference\n\n" +
-		"A node reads a YAML file that you name with `--config` or `TRADEPOST_CONFIG`. A dot in a key stands for nesting.\n" +
-		"Flags override environment variables, which override the file, which overrides the addresses that `init` or `join`\n" +
-		"saved in the data directory. Durations are written as `30s`, `15m` or `6h`.\n\n" +
+		"A node reads `tradepost.yaml` in its data directory, which `init` and `join` write. A dot in a key stands for nesting.\n" +
+		"Flags override environment variables, which override a `--config` file, which overrides `tradepost.yaml`.\n" +
+		"A [reload](../operations/installation.md#reload-the-configuration) applies every setting except these, which need a restart:\n" +
+		"`" + strings.Join(reload.RestartKeys, "`, `") + "`. Durations are written as `30s`, `15m` or `6h`.\n\n" +
 		"`tradepost node config validate` checks a file, and `tradepost node config show --origin` shows where each value\n" +
 		"comes from. [configs/](../../configs) has examples for a master, a replica and a relay.\n\n" +
 		"`listen` has the addresses that the node binds. `advertise` has the addresses that others connect to, if they differ.\n\n" +

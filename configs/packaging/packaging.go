@@ -1,6 +1,6 @@
 // Package packaging holds the installation files: the systemd unit, the deb and rpm package definition,
-// the container file and the Helm chart. The files that the binary puts into the bundle for a new site are
-// embedded from here, so that bundles and packages never differ.
+// the container file and the Helm chart. The binary embeds the files that --start installs, so that they
+// never differ from those of the packages.
 package packaging
 
 import _ "embed"
@@ -8,13 +8,11 @@ import _ "embed"
 // Paths and names of an installed node. They are the same in the packages and in the container image.
 const (
 	Binary = "/usr/bin/tradepost"
-	Config = "/etc/tradepost/tradepost.yaml"
 	Dir    = "/var/lib/tradepost"
 	User   = "tradepost" // owns Dir under systemd
-	Image  = "tradepost" // the name that `make image` uses; the tag is the version
 )
 
-// Unit is the content of tradepost.service. It runs Binary with Config as User.
+// Unit is the content of tradepost.service. It runs Binary in Dir as User.
 //
 //go:embed tradepost.service
 var Unit string

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Usage: configs/packaging/try/systemd.sh ROOT PACKAGE
 # Boots a copy of ROOT without a network and tests installing, upgrading and removing a deb or rpm under systemd.
+# PACKAGE may also be the bare binary.
 # Needs root and systemd-nspawn. Create ROOT with:
 #   debootstrap --variant=minbase --include=systemd-sysv,dbus,age,rpm bookworm ROOT
 set -Eeuo pipefail
@@ -29,36 +30,48 @@ fi
 trap 'echo "line $LINENO failed"; journalctl -u tradepost -n 30 -o cat' ERR
 case $2 in
   *.deb) install=(dpkg -i "$2") remove=(dpkg --purge tradepost) ;;
-  *) install=(rpm -U --nodeps --replacepkgs "$2") remove=(rpm -e tradepost) ;;
+  *.rpm) install=(rpm -U --nodeps --replacepkgs "$2") remove=(rpm -e tradepost) ;;
+  *) install=(true) remove=(systemctl disable --now tradepost) first=$2 ;;
 esac
-export TRADEPOST_CONFIG=/etc/tradepost/tradepost.yaml TRADEPOST_DIR=/var/lib/tradepost
-tp() { runuser -u tradepost -- tradepost "$@"; }
+dir=/var/lib/tradepost
+config=$dir/tradepost.yaml
 unit() { systemctl show tradepost --value -p "$1"; }
 
-echo "== the five commands of docs/operations/deployment.md"
+echo "== a failed start names its cause, and the corrected command continues"
 "${install[@]}"
-install -d -o tradepost /var/backups/tradepost
-echo "backup: {target: /var/backups/tradepost}" >>$TRADEPOST_CONFIG
-tp node preflight
-tp init --site hq | grep -o 'AGE-SECRET-KEY-[0-9A-Z]*' >/recovery.key
 mkdir /etc/systemd/system/tradepost.service.d
 printf '[Service]\nWatchdogSec=10\nTimeoutAbortSec=1\n' >/etc/systemd/system/tradepost.service.d/watchdog.conf
-systemctl enable --now tradepost
+init=(init --site hq --url https://hq.crm.internal --start)
+echo '127.0.0.1 hq.crm.internal' >>/etc/hosts
+if "${first:-tradepost}" "${init[@]}" --http 192.0.2.1:443 &>/init.log; then false; fi
+grep '192.0.2.1:443.*service_failed' /init.log
+grep -o 'AGE-SECRET-KEY-[0-9A-Z]*' /init.log >/recovery.key
+tradepost "${init[@]}" --http :443 2>&1 | tee /init.log
+grep -q 'https://hq.crm.internal/signin#setup=' /init.log
+systemctl is-enabled tradepost
 unit StatusText
 grep -E '^(Seccomp|NoNewPrivs|CapBnd):' "/proc/$(unit MainPID)/status"
 systemd-analyze security --threshold=15 tradepost | tail -1
 
+echo "== a reload reports an invalid file, and applies a valid one"
+pid=$(unit MainPID)
+install -d -o tradepost /var/backups/tradepost
+echo "bakup: {target: /var/backups/tradepost}" >>$config
+if systemctl reload tradepost; then false; fi
+sed -i s/bakup/backup/ $config
+systemctl reload tradepost
+timeout 30 sh -c 'until tradepost backup list; do sleep 1; done'
+
 echo "== edits and backups work inside the sandbox"
-tp record create account name=Acme
-tp backup run
+tradepost record create account name=Acme
+tradepost backup run
 tradepost backup drill --recovery-key /recovery.key
-tp backup list | grep 'passed with backup'
+tradepost backup list | grep 'passed with backup'
 
 echo "== an upgrade keeps the process and configuration; the node restarts itself and still notifies the watchdog"
-pid=$(unit MainPID)
 "${install[@]}"
-grep -q '^backup' $TRADEPOST_CONFIG
-tp node restart 1 --force
+grep -q '^backup' $config
+tradepost node restart 1 --force
 sleep 15
 [ "$(unit MainPID) $(readlink "/proc/$pid/exe")" = "$pid /usr/bin/tradepost" ]
 
@@ -69,10 +82,11 @@ for _ in {1..90}; do
   sleep 1
 done
 journalctl -u tradepost -o cat | grep 'Watchdog timeout'
-tp record list account --fields name | grep Acme
+tradepost record list account --fields name | grep Acme
 
 echo "== removal stops the node and keeps its data"
 "${remove[@]}"
 [ "$(unit ActiveState)" = inactive ]
-[ -s $TRADEPOST_DIR/master.db ]
+[ -s $dir/master.db ]
+[ -z "$(find $dir ! -user tradepost)" ]
 echo passed
