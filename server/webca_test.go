@@ -179,8 +179,20 @@ func TestWebCA_StolenBranchGetsOnlyItsApprovedName(t *testing.T) {
 			t.Errorf("got %+v, %v; want a certificate only for the approved name", cert, err)
 		}
 	}
-	_, err = hq.Client.Nodes().RemoveReplica(t.Context(), branch.Identity().Node, 0)
+	_, err = hq.Client.Nodes().Remove(t.Context(), branch.Identity().Node, api.NodeRemoval{Force: true})
 	must(t, err)
 	_, err = thief.FetchWebCerts(t.Context(), nodecert.WebRequest{Host: "lisbon.internal", CSR: csr})
 	servertest.WantCode(t, err, crm.CodeForbidden)
+}
+
+func TestWebCA_InvitationLinksToTheTrustPage(t *testing.T) {
+	t.Parallel()
+	hq := servertest.NewMaster(t, servertest.WithHTTPS("hq1.example.com"))
+	joinWithHTTPS(t, hq, "lisbon", servertest.WithHTTPS("lisbon.internal"))
+	for site, want := range map[string]string{"hq": "", "lisbon": hq.Settings.URL + "/web-ca"} {
+		user := hq.Create(t, "user", api.Fields{"name": site, "email": site + "@example.com", "roles": []string{"sales"}, "site": site})
+		if got, err := hq.Client.Users().Invite(t.Context(), user, false, false); err != nil || got.TrustURL != want {
+			t.Errorf("%s: got %+v, %v; want %q", site, got, err, want)
+		}
+	}
 }

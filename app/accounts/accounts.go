@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
+	"github.com/tradepost-crm/tradepost/app/webca"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -105,20 +106,22 @@ func (s *Service) Invite(ctx context.Context, c *app.Call, in Input[api.InviteRe
 	if err != nil {
 		return out, err
 	}
-	base, err := invitationBase(ctx, c, id)
+	base, trustURL, err := invitationBase(ctx, c, id)
 	if err != nil {
 		return out, err
 	}
 	secret, expiresAt, err := s.Authenticator.Invite(ctx, c.Actor, id, in.Body.ResetCredentials)
 	path := invitationPath + secret
 	if err != nil || !in.Body.SendEmail {
-		return api.Invitation{URL: base + path, ExpiresAt: expiresAt}, err
+		return api.Invitation{URL: base + path, TrustURL: trustURL, ExpiresAt: expiresAt}, err
 	}
-	return s.sendInvitation(ctx, outgoing.Notice{Kind: mail.Invitation, To: recipient, Base: base, Path: path}, expiresAt)
+	notice := outgoing.Notice{Kind: mail.Invitation, To: recipient, Base: base, Path: path}
+	notice.Data.TrustLink = trustURL
+	return s.sendInvitation(ctx, notice, expiresAt)
 }
 
 // invitationBase returns the URL of the user's branch if it may set their password, and otherwise that of head office.
-func invitationBase(ctx context.Context, c *app.Call, user crm.RecordID) (base string, err error) {
+func invitationBase(ctx context.Context, c *app.Call, user crm.RecordID) (base, trustURL string, err error) {
 	_, err = c.App.TrustedNode(app.System).Read(ctx, app.Local, func(rd *store.Reader) error {
 		e, rec, err := app.LiveRecord(rd, "user", user)
 		if err != nil {
@@ -130,9 +133,11 @@ func invitationBase(ctx context.Context, c *app.Call, user crm.RecordID) (base s
 		if slices.ContainsFunc(e.Row(rec).Value(field.Roles).Set(), reachesBeyondSite) {
 			base = urls.HeadOffice()
 		}
-		return err
+		policy, policyErr := webca.ReadPolicy(rd)
+		trustURL = policy.TrustPage(base, urls.HeadOffice())
+		return cmp.Or(err, policyErr)
 	})
-	return base, err
+	return base, trustURL, err
 }
 
 // sendInvitation emails an invitation. If the email has to wait, the caller gets a user's link, which they could also
@@ -143,7 +148,7 @@ func (s *Service) sendInvitation(ctx context.Context, n outgoing.Notice, expires
 	if !postponed && !offline {
 		return api.Invitation{SentTo: n.To.Email, ExpiresAt: expiresAt}, err
 	}
-	out := api.Invitation{ExpiresAt: expiresAt}
+	out := api.Invitation{TrustURL: n.Data.TrustLink, ExpiresAt: expiresAt}
 	if postponed {
 		out.Postponed = app.ErrorOf(err).Message
 	}

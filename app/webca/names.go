@@ -2,6 +2,7 @@ package webca
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -125,13 +126,16 @@ func (p Policy) Check(n Node) error {
 	return &crm.Error{Code: crm.CodeInvalid, Item: n.Host, Message: message}
 }
 
-// isTaken reports whether a replica has the name of a master, or of an older node of another site. Within a site, a
-// replacement takes over the name.
+// isTaken reports whether a replica could pose as a master or as an older node.
 func (p Policy) isTaken(n Node) bool {
-	return !n.Master && !nodeurl.IsLoopbackHost(n.Host) && slices.ContainsFunc(p.Nodes, func(other Node) bool {
-		isOlder := n.ID == 0 || other.ID < n.ID
-		return other.Host == n.Host && (other.Master || isOlder && other.Site != n.Site)
+	return !n.Master && slices.ContainsFunc(p.Nodes, func(other Node) bool {
+		hasPriority := other.Master || n.ID == 0 || other.ID < n.ID
+		return other.Host == n.Host && hasPriority && n.claim().Check(other.claim()) != nil
 	})
+}
+
+func (n Node) claim() nodeurl.Claim {
+	return nodeurl.Claim{URL: "https://" + net.JoinHostPort(n.Host, "443"), Site: n.Site, Master: n.Master}
 }
 
 func (p Policy) isInOwnDomain(host string) bool {
@@ -161,7 +165,14 @@ const (
 	FilePath = "/web-ca.crt"
 )
 
-// IsNeededFor reports whether the node at the URL may present a certificate of the web CA.
-func (p Policy) IsNeededFor(rawURL string) bool {
-	return slices.ContainsFunc(p.Nodes, func(n Node) bool { return n.Host == Host(rawURL) && p.Check(n) == nil })
+// TrustPage returns the URL of [PagePath] for the users of the node at nodeURL, or "" if the web CA does not sign its
+// name. It prefers head office if a browser can verify that without the CA.
+func (p Policy) TrustPage(nodeURL, headOfficeURL string) string {
+	switch host := Host(nodeURL); {
+	case !slices.ContainsFunc(p.Nodes, func(n Node) bool { return n.Host == host && p.Check(n) == nil }):
+		return ""
+	case nodeurl.HasPublicName(headOfficeURL):
+		return headOfficeURL + PagePath
+	}
+	return nodeURL + PagePath
 }

@@ -29,6 +29,7 @@ var policy = webca.Policy{Nodes: []webca.Node{
 	{ID: 5, Site: "leeds", Host: "leeds-crm"},
 	{ID: 6, Site: "thief", Host: "www.bank.co.uk"},
 	{ID: 7, Site: "thief", Host: "com"},
+	{ID: 8, Site: "faro", Host: "10.0.0.7"},
 }}
 
 func sign(ca webca.CA, host string) *x509.Certificate {

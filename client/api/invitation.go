@@ -6,6 +6,7 @@ import "time"
 // kept secret.
 type Invitation struct {
 	URL       string    `json:"url,omitempty" doc:"Only a path if the node has no URL"`
+	TrustURL  string    `json:"trust_url,omitempty" doc:"The page on how to trust the web CA, if the link may need it"`
 	SentTo    string    `json:"sent_to,omitempty"`
 	Postponed string    `json:"postponed,omitempty"` // why the email has to wait; URL is then set for a user, but not for a customer
 	ExpiresAt time.Time `json:"expires_at"`

@@ -29,6 +29,8 @@ type TemplateData struct {
 	Name    string // the recipient or, for a report, the user who scheduled it
 	Link    string // URL to open in a browser
 	Report  string // report name
+
+	TrustLink string // URL of the page on how to trust the web CA, if Link may need it
 }
 
 // languages lists the supported languages. The first is the fallback.

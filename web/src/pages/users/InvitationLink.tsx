@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Stack } from "@mantine/core";
+import { Alert, Button, Group, Stack, Text } from "@mantine/core";
 import { type Invitation, invitationUrl } from "../../api/users";
 import { formatDate } from "../../ui/format";
 import { Secret } from "../../ui/Secret";
@@ -15,9 +15,11 @@ export function InvitationLink({
   onClose?: () => void;
 }) {
   const until = formatDate(invitation.expires_at, { dateStyle: "full", timeStyle: "short" });
+  const url = invitation.trust_url;
+  const trust = url ? i18n.t("If the browser shows a security warning, first follow the steps at {url}", { url }) : "";
   const message = new URLSearchParams({
     subject: i18n.t("Your invitation"),
-    body: `${i18n.t("Use this link to set your password:")}\n\n${invitationUrl(invitation)}`,
+    body: `${i18n.t("Use this link to set your password:")}\n\n${invitationUrl(invitation)}\n\n${trust}`.trim(),
   });
   return (
     <Stack>
@@ -34,6 +36,7 @@ export function InvitationLink({
           },
         )}
       />
+      {trust && <Text size="sm">{trust}</Text>}
       <Group>
         <Button
           variant="default"
