@@ -66,6 +66,10 @@ func (s *joinServer) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto
 		s.sendRefusal(conn, syncserver.UnexpectedFrameError(f))
 		return
 	}
+	if req.Check {
+		s.serveCheck(ctx, conn, req)
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	joined, err := s.join(ctx, req)

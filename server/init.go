@@ -28,7 +28,7 @@ type InitOptions struct {
 
 // Init creates the data directory of a new cluster's first master, with a CA, the node's certificate, a
 // gossip key and the first API token. The cluster is bootstrapped when the node first runs.
-func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, error) {
+func Init(ctx context.Context, o InitOptions, env config.Env) (datadir.Identity, error) {
 	env = env.WithDefaults()
 	const op = "init"
 	if err := o.Settings.Validate(); err != nil {
@@ -36,6 +36,11 @@ func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, e
 	}
 	if err := auth.ValidateSite(o.Site); err != nil {
 		return datadir.Identity{}, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "site", Message: err.Error()}
+	}
+	for _, p := range peerPorts(o.Settings, auth.RoleMaster) {
+		if err := p.checkAddresses(ctx, env); err != nil {
+			return datadir.Identity{}, err
+		}
 	}
 	if o.Cluster == "" {
 		o.Cluster = newClusterID(env)

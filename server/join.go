@@ -19,16 +19,18 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/internal/peer"
+	"github.com/tradepost-crm/tradepost/internal/reach"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 // Join creates a node in s.Dir using a single-use join token. It tries the masters listed in the token
-// in order, trusting only the pinned cluster CA, and writes the identity that it receives. The role
-// [auth.RoleNonvoter] creates a non-voting master. If the directory already contains a node, Join fails
-// without consuming the token. It retries if a connection breaks, and a failed Join can be repeated with the
-// same directory and token.
+// in order, trusting only the pinned cluster CA, and writes the identity that it receives. The token sets
+// the role; see also [JoinSettings]. It is used only after the node's ports have been checked.
+//
+// Join retries if a connection breaks. It can be repeated with the same directory and token, after a failure or after
+// success, when it only saves the settings. It fails if the directory contains any other node.
 func Join(ctx context.Context, s config.Settings, joinString string, env config.Env) (datadir.Identity, error) {
 	env = env.WithDefaults()
 	parsed, err := auth.ParseJoinString(joinString)
@@ -39,6 +41,9 @@ func Join(ctx context.Context, s config.Settings, joinString string, env config.
 		return datadir.Identity{}, err
 	}
 	role := parsed.Role
+	if id, err := datadir.ReadIdentity(s.Dir); err == nil && id.JoinTokenID == parsed.Token.ID {
+		return id, errors.Join(datadir.SaveSettings(s), auth.RemoveJoinKeys(s.Dir))
+	}
 	if err := datadir.Prepare("join", s.Dir); err != nil {
 		return datadir.Identity{}, err
 	}
@@ -58,9 +63,11 @@ func Join(ctx context.Context, s config.Settings, joinString string, env config.
 	if role.AssignedRole() == auth.RoleMaster {
 		req.Raft = s.Advertised().Raft
 	}
-	tunneling := env
-	tunneling.Dial = datadir.Identity{MasterURLs: parsed.MasterURLs}.Dialer(s, env.Dial).Dial
-	resp, err := joinAnyMaster(ctx, parsed.Endpoints, auth.PinnedTLS(parsed.CAPin, env.Now, auth.ALPNJoin), req, tunneling)
+	env.Dial = datadir.Identity{MasterURLs: parsed.MasterURLs}.Dialer(s, env.Dial).Dial
+	if err := (joinCheck{parsed, key, *req, env}).run(ctx, s); err != nil {
+		return datadir.Identity{}, err
+	}
+	resp, err := joinAnyMaster[*syncproto.Joined](ctx, parsed.Endpoints, auth.PinnedTLS(parsed.CAPin, env.Now, auth.ALPNJoin), req, env)
 	if err != nil {
 		return datadir.Identity{}, err
 	}
@@ -83,18 +90,23 @@ const (
 
 // joinAnyMaster tries the masters at addrs until one responds. It stops at the first rejection, because every
 // master would reject the request too. It tries again only after an interruption, so a wrong address fails at once.
-func joinAnyMaster(ctx context.Context, addrs []string, cfg *tls.Config, req *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
+func joinAnyMaster[Reply syncproto.Frame](ctx context.Context, addrs []string, cfg *tls.Config, req *syncproto.Join, env config.Env) (none Reply, _ error) {
 	for attempt, interrupted := 1, false; ; attempt++ {
 		var failures []string
 		for _, addr := range addrs {
 			resp, err := sendJoin(ctx, addr, cfg, req, env)
-			if err == nil {
-				return resp, nil
+			if reply, ok := resp.(Reply); ok {
+				return reply, nil
+			} else if err == nil {
+				err = fmt.Errorf("unexpected %s frame from the master", resp.Kind())
 			}
 			if isInterruption(err) {
 				interrupted = true
 			} else if e, ok := errors.AsType[*crm.Error](err); ok && e.Code != crm.CodeNoLeader && e.Code != crm.CodeUnavailable {
-				return nil, err
+				return none, err
+			}
+			if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "dial" && req.Check {
+				err = reach.Path{From: reach.Joiner, To: "the master", Port: reach.Sync, Addr: addr}.DialError(err)
 			}
 			failures = append(failures, addr+": "+strings.TrimPrefix(err.Error(), "join: "))
 		}
@@ -106,7 +118,7 @@ func joinAnyMaster(ctx context.Context, addrs []string, cfg *tls.Config, req *sy
 			}
 		}
 		const advice = "no master is available; check the network and that a master is running, then try again: "
-		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "join", Message: advice + strings.Join(failures, "; ")}
+		return none, &crm.Error{Code: crm.CodeUnavailable, Op: "join", Message: advice + strings.Join(failures, "; ")}
 	}
 }
 
@@ -120,7 +132,7 @@ func isInterruption(err error) bool {
 }
 
 // sendJoin sends the request to the master at addr, which cfg authenticates.
-func sendJoin(ctx context.Context, addr string, cfg *tls.Config, req *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
+func sendJoin(ctx context.Context, addr string, cfg *tls.Config, req *syncproto.Join, env config.Env) (syncproto.Frame, error) {
 	tc, err := peer.Dial(ctx, env.Dial, addr, cfg)
 	if err != nil {
 		return nil, err
@@ -135,14 +147,11 @@ func sendJoin(ctx context.Context, addr string, cfg *tls.Config, req *syncproto.
 	if err != nil {
 		return nil, err
 	}
-	switch f := f.(type) {
-	case *syncproto.Joined:
-		return f, nil
-	case *syncproto.Refused:
+	if f, ok := f.(*syncproto.Refused); ok {
 		// Most of the master's messages already name the operation.
 		return nil, &crm.Error{Code: crm.Code(f.Code), Op: "join", Message: strings.TrimPrefix(f.Message, "join: ")}
 	}
-	return nil, fmt.Errorf("unexpected %s frame from the master", f.Kind())
+	return f, nil
 }
 
 func writeJoinedNodeFiles(s config.Settings, j auth.JoinString, resp *syncproto.Joined, nodeCert *auth.NodeCert, env config.Env) (datadir.Identity, error) {

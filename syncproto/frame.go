@@ -47,10 +47,11 @@ const (
 	KindRepair    Kind = 19
 	KindReports   Kind = 20
 	KindReceiving Kind = 21
+	KindChecked   Kind = 22
 )
 
 var kindNames = [...]string{"", "hello", "welcome", "push", "pushed", "batch", "applied", "busy", "gap", "fenced", "frozen",
-	"heartbeat", "refused", "join", "joined", "forward", "forwarded", "ask", "answer", "repair", "reports", "receiving"}
+	"heartbeat", "refused", "join", "joined", "forward", "forwarded", "ask", "answer", "repair", "reports", "receiving", "checked"}
 
 // String returns the kind's name in errors, metrics and docs/internals/protocol.md.
 func (k Kind) String() string {
@@ -111,6 +112,8 @@ func newFrame(k Kind) Frame {
 		return new(Reports)
 	case KindReceiving:
 		return new(Receiving)
+	case KindChecked:
+		return new(JoinChecked)
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ type Join struct {
 	Raft    string // masters only
 
 	Protocol uint16 // the newest protocol version that the node supports; 0 if it reports that later
+	Check    bool   // a master asks only for a check of its ports; the reply is JoinChecked
 }
 
 // Kind returns KindJoin.
@@ -41,6 +42,29 @@ func (f *Join) fields(c *codec) {
 	c.text("url", &f.URL, maxAddress)
 	c.text("raft", &f.Raft, maxAddress)
 	number(c, "protocol", &f.Protocol)
+	c.flag("check", &f.Check)
+}
+
+// JoinChecked says that the sender has reached both ports of a joining master.
+type JoinChecked struct {
+	Masters []MasterPorts // the sender, then the other masters that it can reach
+}
+
+// MasterPorts are the addresses of a master, as host:port.
+type MasterPorts struct {
+	Node       crm.NodeID
+	Sync, Raft string
+}
+
+// Kind returns KindChecked.
+func (*JoinChecked) Kind() Kind { return KindChecked }
+
+func (f *JoinChecked) fields(c *codec) {
+	walkList(c, "masters", &f.Masters, maxAddressCount, 3, func(m *MasterPorts) {
+		number(c, "node", &m.Node)
+		c.text("sync", &m.Sync, maxAddress)
+		c.text("raft", &m.Raft, maxAddress)
+	})
 }
 
 // Joined is the reply that admits a node.

@@ -226,6 +226,8 @@ var Catalog = []Group{
 			"Use the latest command for this node, or repeat `tradepost node add`."},
 		{"join_role", 0, ExitFailed, "The join token is for a different role.",
 			"Get a token for the role with `tradepost node add SITE --role ROLE`."},
+		{"join_unreachable", 422, ExitFailed, "A joining master and an existing one cannot connect to each other.",
+			"Open the port or correct the address that the message names, and repeat the command. The token is still valid."},
 		{"site_has_replica", 409, ExitFailed, "The site already has an active replica.",
 			"Join at another site. To replace the old node, keep the data directory, and follow \"Replace a replica\" in docs/operations/cluster.md."},
 		{"node_removed", 403, ExitDenied, "The node was removed from the cluster.",

@@ -76,8 +76,9 @@ type Identity struct {
 	// MasterURLs has the masters' HTTPS URLs by sync address. Only a replica has them, and it keeps them up to date.
 	MasterURLs map[string]string `json:"master_urls,omitempty"`
 
-	RecoveryKey string `json:"recovery_key,omitempty"` // the public key from init, for the first keyring
-	RaftAddress string `json:"raft_address,omitempty"` // masters only: the address that it joined with
+	JoinTokenID string `json:"join_token_id,omitempty"` // lets a repeated join recognize its node
+	RecoveryKey string `json:"recovery_key,omitempty"`  // the public key from init, for the first keyring
+	RaftAddress string `json:"raft_address,omitempty"`  // masters only: the address that it joined with
 }
 
 // Errorf returns an error with code invalid about the file or directory named item.

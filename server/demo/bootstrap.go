@@ -131,7 +131,9 @@ func (c *Cluster) enroll(ctx context.Context, m *Member) error {
 	if err != nil {
 		return err
 	}
-	if _, err := server.Join(ctx, m.settings, text, m.env(m.host)); err != nil {
+	env := m.env(m.host)
+	env.NoHTTP = true // Start opens the web port
+	if _, err := server.Join(ctx, m.settings, text, env); err != nil {
 		return err
 	}
 	return m.Start()

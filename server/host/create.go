@@ -116,10 +116,21 @@ func join(ctx context.Context, o *org, s config.Settings, token string) error {
 	if err != nil {
 		return app.Invalid("join_token", "%v", err)
 	}
-	if other := o.host.routed(auth.ClusterServerName(parsed.CAPin)); other != nil {
+	if parsed.Role != auth.RoleMaster {
+		return app.Invalid("join_token", "the token is for a %s, and a host runs only masters", parsed.Role)
+	}
+	serverName := auth.ClusterServerName(parsed.CAPin)
+	if other := o.host.routed(serverName); other != nil {
 		return alreadyHosted(other)
 	}
-	id, err := server.Join(ctx, s, token, nodeEnv(o))
+	env, ports := nodeEnv(o), newPeerPorts(o.host)
+	env.Listen = ports.listen(s)
+	for _, p := range ports {
+		defer p.Close()
+	}
+	o.host.joining.Store(serverName, ports)
+	defer o.host.joining.Delete(serverName)
+	id, err := server.Join(ctx, s, token, env)
 	if crm.CodeOf(err) == egress.CodeRefused {
 		return &crm.Error{
 			Code:    egress.CodeRefused,

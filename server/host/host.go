@@ -65,6 +65,8 @@ type Host struct {
 	orgs         map[string]*org
 	byServerName map[string]*org
 	reserved     map[string]bool // names that are being created
+
+	joining sync.Map // the peerPorts of masters that are joining, by server name
 }
 
 // Open locks s.Dir, which it creates if needed, and opens the ports. It opens no organization, so a corrupt one cannot

@@ -20,7 +20,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/internal/s3"
-	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -36,7 +35,7 @@ const (
 // An instance is an organization's node from its start until it stops.
 type instance struct {
 	node     server.Hosted
-	ports    map[string]*port // by master.ListenSync and master.ListenRaft
+	ports    peerPorts
 	requests sync.WaitGroup
 	lastBusy time.Time // protected by org.transition
 
@@ -52,8 +51,7 @@ func runStore(ctx context.Context, n *server.Node) error { return n.Master().Run
 
 // start opens and runs o's node. It waits until the node is ready, unless that depends on other masters.
 func start(o *org, run func(context.Context, *server.Node) error) (*instance, error) {
-	ports := map[string]*port{master.ListenSync: newPort(o.host.sync), master.ListenRaft: newPort(o.host.raft)}
-	in := &instance{ports: ports, lastBusy: o.host.env.Now(), done: make(chan error, 1)}
+	in := &instance{ports: newPeerPorts(o.host), lastBusy: o.host.env.Now(), done: make(chan error, 1)}
 	if err := in.open(o); err != nil {
 		return nil, err
 	}
@@ -102,12 +100,7 @@ func (in *instance) open(o *org) (err error) {
 	}
 	env := nodeEnv(o)
 	env.ListenHTTP = func(string) (net.Listener, error) { return newPort(o.host.web), nil } // unused: the host calls the handler
-	env.Listen = func(addr string) (net.Listener, error) {
-		if addr == s.Listen.Raft {
-			return in.ports[master.ListenRaft], nil
-		}
-		return in.ports[master.ListenSync], nil
-	}
+	env.Listen = in.ports.listen(s)
 	if in.node.Node, err = server.Open(s, env); err == nil {
 		in.node.Setup().Restore(o.status().Setup)
 	}

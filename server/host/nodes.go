@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/tunnel"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 const (
@@ -52,6 +53,9 @@ func (h *Host) acceptNodes(ctx context.Context, l net.Listener, kind string) err
 // routeNode reports whether a node has taken over the connection.
 func (h *Host) routeNode(ctx context.Context, c net.Conn, kind string) (taken bool) {
 	name, c := readServerName(c)
+	if ports, ok := h.joining.Load(name); ok {
+		return ports.(peerPorts)[kind].deliver(c)
+	}
 	o := h.routed(name)
 	if o == nil {
 		return false
@@ -96,6 +100,23 @@ type filteredConn struct {
 func (c *filteredConn) Read(b []byte) (int, error)  { return c.r.Read(b) }
 func (c *filteredConn) Write(b []byte) (int, error) { return c.w.Write(b) }
 
+// peerPorts are an organization's ports, by master.ListenSync and master.ListenRaft.
+type peerPorts map[string]*port
+
+func newPeerPorts(h *Host) peerPorts {
+	return peerPorts{master.ListenSync: newPort(h.sync), master.ListenRaft: newPort(h.raft)}
+}
+
+// listen returns the [config.Env.Listen] of a node with the settings s.
+func (p peerPorts) listen(s config.Settings) func(string) (net.Listener, error) {
+	return func(addr string) (net.Listener, error) {
+		if addr == s.Listeners().Raft {
+			return p[master.ListenRaft], nil
+		}
+		return p[master.ListenSync], nil
+	}
+}
+
 // A port is one organization's share of a listener.
 type port struct {
 	addr   net.Addr
@@ -106,6 +127,16 @@ type port struct {
 
 func newPort(shared net.Listener) *port {
 	return &port{addr: shared.Addr(), conns: make(chan net.Conn), closed: make(chan struct{})}
+}
+
+// deliver passes c to Accept. It returns false if the port is closed first.
+func (p *port) deliver(c net.Conn) bool {
+	select {
+	case p.conns <- c:
+		return true
+	case <-p.closed:
+		return false
+	}
 }
 
 func (p *port) Accept() (net.Conn, error) {
