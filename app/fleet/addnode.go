@@ -142,7 +142,7 @@ func (p *nodePlan) createSite(rd *app.Reader) error {
 	if err != nil {
 		return app.Invalid("city", "%v", err)
 	}
-	settings := api.SiteSettings{City: new(city.Label()), Country: &city.Country}
+	settings := api.SiteSettings{City: new(city.Label()), Country: &city.Country, TimeZone: new(city.TimeZone())}
 	territories := p.in.Territories
 	cells, err := siteCells(rd, settings, territories)
 	if err != nil {

@@ -1,6 +1,6 @@
 //go:build ignore
 
-// Gen writes cities.csv.gz and rtt.csv.gz. Its argument is a directory with the files cities/cities15000.csv,
+// Gen writes the tables. Its argument is a directory with the files cities/cities15000.csv, cities/cities15000.txt,
 // wan-wondernetwork/servers.csv and wan-wondernetwork/ping_grouped.csv, which NOTICE describes.
 package main
 
@@ -11,6 +11,7 @@ import (
 	"encoding/csv"
 	"fmt"
 	"log"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -63,6 +64,37 @@ func main() {
 	}
 	write("cities.csv.gz", rows)
 	write("rtt.csv.gz", rttRows(readServers(cities)))
+	write("zones.csv.gz", zoneRows())
+}
+
+// newerZones corrects the source, which is from 2015. A key is a country, a region or city in one, or an old name.
+var newerZones = map[string]string{
+	"CN": "Asia/Shanghai", "CL.10": "America/Punta_Arenas", "MX.Ciudad Juarez": "America/Ciudad_Juarez",
+	"RU.03": "Asia/Barnaul", "RU.04": "Asia/Barnaul", "RU.07": "Europe/Astrakhan",
+	"RU.67": "Europe/Saratov", "RU.75": "Asia/Tomsk", "RU.81": "Europe/Ulyanovsk",
+	"Europe/Kiev": "Europe/Kyiv", "Asia/Rangoon": "Asia/Yangon",
+}
+
+// zoneRows returns the position and time zone of every city, or of one city if its country has only one zone.
+func zoneRows() (rows [][]string) {
+	text, err := os.ReadFile(filepath.Join(os.Args[1], "cities/cities15000.txt"))
+	check(err)
+	byCountry := map[string][][]string{}
+	for line := range strings.Lines(string(text)) {
+		r := strings.Split(line, "\t")
+		name, country, region, zone := r[2], r[8], r[10], r[17]
+		zone = cmp.Or(newerZones[country], newerZones[country+"."+region], newerZones[country+"."+name], newerZones[zone], zone)
+		row := []string{country, fmt.Sprintf("%.2f", number(r[4])), fmt.Sprintf("%.2f", number(r[5])), zone}
+		byCountry[country] = append(byCountry[country], row)
+	}
+	for _, country := range slices.Sorted(maps.Keys(byCountry)) {
+		cities := byCountry[country]
+		if !slices.ContainsFunc(cities, func(row []string) bool { return row[3] != cities[0][3] }) {
+			cities = cities[:1]
+		}
+		rows = append(rows, cities...)
+	}
+	return rows
 }
 
 // readCities returns the cities, sorted. Of those with the same name, country and region, it keeps the
