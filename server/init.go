@@ -38,7 +38,7 @@ func Init(ctx context.Context, o InitOptions, env config.Env) (datadir.Identity,
 		return datadir.Identity{}, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "site", Message: err.Error()}
 	}
 	for _, p := range peerPorts(o.Settings, auth.RoleMaster) {
-		if err := p.checkAddresses(ctx, env); err != nil {
+		if err := p.checkAddresses(ctx, env); err != nil && !env.Hosted { // a host may have no other nodes
 			return datadir.Identity{}, err
 		}
 	}

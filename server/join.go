@@ -157,14 +157,15 @@ func sendJoin(ctx context.Context, addr string, cfg *tls.Config, req *syncproto.
 func writeJoinedNodeFiles(s config.Settings, j auth.JoinString, resp *syncproto.Joined, nodeCert *auth.NodeCert, env config.Env) (datadir.Identity, error) {
 	dir := s.Dir
 	id := datadir.Identity{
-		Cluster:    resp.Cluster,
-		Role:       j.Role.AssignedRole(),
-		Site:       resp.Site,
-		Node:       resp.Node,
-		Masters:    resp.Masters,
-		MasterURLs: j.MasterURLs,
-		City:       s.City,
-		Country:    s.Country,
+		Cluster:     resp.Cluster,
+		Role:        j.Role.AssignedRole(),
+		Site:        resp.Site,
+		Node:        resp.Node,
+		Masters:     resp.Masters,
+		MasterURLs:  j.MasterURLs,
+		JoinTokenID: j.Token.ID,
+		City:        s.City,
+		Country:     s.Country,
 	}
 	if id.Role == auth.RoleMaster {
 		id.RaftAddress = s.Advertised().Raft
