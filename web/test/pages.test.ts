@@ -31,6 +31,7 @@ const pages = {
   users: "/app/admin/users",
   roles: "/app/admin/roles",
   role: "/app/admin/roles/sales",
+  "add-branch": "/app/admin/add-branch",
   territories: "/app/admin/territories",
   plugins: "/app/admin/plugins",
   "api-keys": "/app/admin/tokens",

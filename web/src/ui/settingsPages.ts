@@ -208,6 +208,13 @@ export const settingsPages = (): SettingsPage[] => [
     label: i18n.t("Sync status"),
   },
   {
+    to: "/admin/add-branch",
+    group: "system",
+    icon: "plus",
+    label: i18n.t("Add branch"),
+    privilege: "administer",
+  },
+  {
     to: "/admin/webhooks",
     group: "system",
     icon: "webhook",

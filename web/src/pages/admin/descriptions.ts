@@ -26,6 +26,7 @@ export const settingsDescriptions = (): Record<string, string> => ({
   "/admin/export": i18n.t("Download records, history, settings, and files"),
   "/admin/mailboxes": i18n.t("Connect email accounts and edit your signature"),
   "/fleet": i18n.t("Monitor the health of all nodes"),
+  "/admin/add-branch": i18n.t("Set up a server for an office that must work offline"),
   "/admin/webhooks": i18n.t("Notify other systems when records change"),
   "/admin/mirror": i18n.t("Keep a copy of the records for SQL and BI tools"),
   "/admin/phone": i18n.t("Connect a phone system to identify callers and log calls"),

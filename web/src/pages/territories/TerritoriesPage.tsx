@@ -14,6 +14,7 @@ import { PageHeader } from "../../ui/Panel";
 import { TerritoryName } from "../../ui/Value";
 import { MoveCustomers } from "./MoveCustomers";
 import { SiteCard } from "./SiteCard";
+import { slug } from "./slug";
 
 // useCustomerCount returns a function that gives the number of accounts in a territory. Only the accounts
 // stored on this node are counted.
@@ -114,12 +115,7 @@ export function TerritoriesPage() {
 
 function NewTerritoryForm() {
   const [name, setName] = useState("");
-  const code = name
-    .normalize("NFD")
-    .replace(/[\u0300-\u036f]/g, "")
-    .toLowerCase()
-    .replace(/[^a-z0-9]+/g, "-")
-    .replace(/^-|-$/g, "");
+  const code = slug(name);
   const add = useMutation({
     mutationFn: () => api.post("/territories", { body: { code, name: name.trim() } }),
     onSuccess: () => setName(""),

@@ -1,0 +1,30 @@
+import type { FleetNode } from "../../api/fleet";
+import type { Api } from "../../api/types";
+
+type Token = Api["JoinTokenInfo"];
+
+export interface NewBranch {
+  token: Token;
+  node?: FleetNode;
+  stage: "expired" | "waiting" | "joined" | "downloading" | "ready";
+}
+
+function stageOf(token: Token, node?: FleetNode): NewBranch["stage"] {
+  if (token.status === "expired") return "expired";
+  if (token.status === "open") return "waiting";
+  if (!node || node.health.state === "unknown") return "joined";
+  if (node.health.problems?.some((p) => p.code === "starting")) return "downloading";
+  return node.health.state === "unavailable" ? "joined" : "ready";
+}
+
+// newBranches returns the branches that are being set up, newest first. One that has joined is listed until its
+// token would have expired. now is in Unix milliseconds.
+export function newBranches(tokens: Token[], nodes: FleetNode[], now: number): NewBranch[] {
+  return [...tokens].reverse().flatMap((token) => {
+    const node = nodes.find((n) => n.node === token.node);
+    const isBranch = token.role === "replica" || token.role === "relay";
+    const isUnused = token.status === "open" || token.status === "expired";
+    const isRecent = token.node !== undefined && node?.status !== "removed" && Date.parse(token.expires_at) > now;
+    return isBranch && (isUnused || isRecent) ? [{ token, node, stage: stageOf(token, node) }] : [];
+  });
+}
