@@ -58,6 +58,7 @@ const settingsRoutes = [
   createRoute(
     settingsPage("/admin/territories", () => import("./pages/territories/TerritoriesPage"), "TerritoriesPage"),
   ),
+  createRoute(settingsPage("/admin/add-branch", () => import("./pages/branches/AddBranchPage"), "AddBranchPage")),
   createRoute(settingsPage("/admin/plugins", () => import("./pages/plugins/PluginsPage"), "PluginsPage")),
   createRoute(settingsPage("/admin/tokens", () => import("./pages/api-keys/ApiKeysPage"), "ApiKeysPage")),
   createRoute(settingsPage("/admin/workflows", () => import("./pages/workflows/WorkflowsPage"), "WorkflowsPage")),

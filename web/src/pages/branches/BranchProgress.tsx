@@ -110,7 +110,7 @@ function JoinCommand({ token: { id, site, role, url, expires_at }, stage, issued
 const NextSteps = ({ node: { url } }: { node: FleetNode }) => (
   <Group>
     {url && <Anchor href={url}>{url}</Anchor>}
-    {url?.startsWith("https:") && <Anchor href="/trust">{i18n.t("If browsers warn about its certificate")}</Anchor>}
+    {url?.startsWith("https:") && <Anchor href="/web-ca">{i18n.t("If browsers warn about its certificate")}</Anchor>}
     <AnchorLink to="/admin/users">{i18n.t("Invite its users")}</AnchorLink>
   </Group>
 );
