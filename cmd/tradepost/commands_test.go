@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/servertest"
@@ -360,7 +361,7 @@ func TestOperatorCommands(t *testing.T) {
 	wantContains(t, mustRun(t, d, "wan", "links"), "online")
 
 	mustRun(t, d, "site", "add", "faro")
-	if out := mustRun(t, d, "node", "add", "faro"); !strings.HasPrefix(out, "tpj1.") || len(strings.Fields(out)) != 1 {
+	if out := mustRun(t, d, "node", "add", "faro"); !strings.HasPrefix(out, "sudo tradepost join tpj1.") || len(strings.Fields(out)) != 5 {
 		t.Errorf("got %q, want only the join token", out)
 	}
 	branch := d.addBranch("lisbon")
@@ -383,7 +384,7 @@ func TestStatus_BranchWithoutData(t *testing.T) {
 	t.Parallel()
 	d, settings := newTestNode(t), servertest.Settings(t)
 	mustRun(t, d, "site", "add", "lisbon")
-	token := strings.TrimSpace(mustRun(t, d, "node", "add", "lisbon"))
+	token := auth.TrimJoinCommand(mustRun(t, d, "node", "add", "lisbon"))
 	_, err := server.Join(t.Context(), settings, token, d.Env)
 	must(t, err)
 	d.Stop()

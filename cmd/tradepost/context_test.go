@@ -61,7 +61,7 @@ func TestContext_Precedence(t *testing.T) {
 		{"TRADEPOST_CONFIG=node.yaml", "", "other local-token"},
 		{"TRADEPOST_CONFIG=node.yaml", "--context b", "b b-token"},
 	} {
-		run(c.variable, "token list "+c.flags)
+		run(c.variable, "node list "+c.flags)
 		if got := <-requests; got != c.want {
 			t.Errorf("%s %s: node and token are %q, want %q", c.variable, c.flags, got, c.want)
 		}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/debugbundle"
 	"github.com/tradepost-crm/tradepost/server/servertest"
@@ -99,7 +100,7 @@ func checkDebugBundleHasNoSecrets(t *testing.T, d *testNode, dir string) {
 	const settings = "dir: %s\ncity: Allowedville\nurl: https://hq.example.com\n" +
 		"host:\n  mail: {server: 'mail.example.com:587', from: %s, user: %s, password_file: %s}\n"
 	must(t, os.WriteFile(config, fmt.Appendf(nil, settings, dir, canaries[1], canaries[2], password), 0o600))
-	canaries = append(canaries, strings.TrimSpace(string(readFile(t, d.tokenFile))), strings.TrimSpace(mustRun(t, d, "node", "add", "hq")))
+	canaries = append(canaries, strings.TrimSpace(string(readFile(t, d.tokenFile))), auth.TrimJoinCommand(mustRun(t, d, "node", "add", "hq")))
 	for _, key := range []string{"ca.key", "node.key"} {
 		canaries = append(canaries, strings.Split(string(readFile(t, filepath.Join(dir, key))), "\n")[2])
 	}

@@ -56,10 +56,10 @@ func TestHelp(t *testing.T) {
 func TestEmptyArgumentIsUsageError(t *testing.T) {
 	t.Parallel()
 	for name, args := range map[string][]string{
-		"TOKEN-ID": {"token", "revoke", ""},
-		"ID":       {"record", "get", "account", ""},
-		"PERSON":   {"privacy", "export", "contact:1", ""},
-		"EMAIL":    {"user", "sessions", ""},
+		"SITE":   {"node", "add", ""},
+		"ID":     {"record", "get", "account", ""},
+		"PERSON": {"privacy", "export", "contact:1", ""},
+		"EMAIL":  {"user", "sessions", ""},
 	} {
 		if r := tradepost(t, nil, "", args...); r.code != cli.ExitUsage || !strings.Contains(r.stderr, name+": must not be empty") {
 			t.Errorf("%q: exit code %d, %s", args, r.code, r.stderr)

@@ -32,9 +32,12 @@ func ResolveNode(ctx context.Context, c *Env, arg string) (crm.NodeID, error) {
 	return findNode(nodes, arg)
 }
 
+// HasName reports whether name is the node's site or one of its host names.
+func HasName(n api.Node, name string) bool { return slices.Contains(namesOf(n), strings.ToLower(name)) }
+
 // nodesNamed returns the nodes with the name. A removed node matches only if no active one does.
 func nodesNamed(nodes []api.Node, name string) []api.Node {
-	matches := slices.DeleteFunc(slices.Clone(nodes), func(n api.Node) bool { return !slices.Contains(namesOf(n), strings.ToLower(name)) })
+	matches := slices.DeleteFunc(slices.Clone(nodes), func(n api.Node) bool { return !HasName(n, name) })
 	if active := slices.DeleteFunc(slices.Clone(matches), isRemoved); len(active) > 0 {
 		return active
 	}

@@ -36,7 +36,7 @@ master for this. If it gets no answer, the status of the other nodes is unknown.
 			for _, note := range nodeNotes(nodes) {
 				c.Note("%s", note)
 			}
-			return c.Print(cli.NewListing(nodes), nodeGrid(nodes, c.Now()).Render)
+			return printNodes(cmd.Context(), c, cl, nodes, nodeGrid(nodes, c.Now()))
 		},
 	}
 	return cli.CommandGroup(&cobra.Command{Use: "node", Short: "Manage nodes"},

@@ -102,7 +102,7 @@ func printJoinCommand(c *cli.Env, t api.JoinToken) error {
 			"For another machine, start the master with --url https://NAME, and add the node again.")
 	}
 	machine := cmp.Or(nodeurl.Host(t.URL), "the new machine")
-	c.Note("Run this on %s before %s:", machine, t.ExpiresAt.UTC().Format("2006-01-02 15:04 UTC"))
+	c.Note("Run this on %s before %s:", machine, formatExpiry(t.JoinTokenInfo))
 	output := struct {
 		SchemaVersion int `json:"schema_version"`
 		api.JoinToken

@@ -31,7 +31,8 @@ func nodeRemove(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove NODE",
 		Short: "Permanently remove a node and report the data on its disk",
-		Long: `Permanently remove a node of any role. Run this command against a master.
+		Long: `Permanently remove a node of any role. Run this command against a master. For a node that is
+waiting to join, it revokes the join token.
 
 A master is removed only if a healthy majority remains. A connected branch is drained
 first, so that the masters have all of its edits and files. For a branch that cannot
@@ -49,6 +50,11 @@ connect, import its second copy with "tradepost backup import", and then pass --
 	f.DurationVar(&deadline, "deadline", defaultCommandTimeout, "maximum time to wait for a branch's unsent edits")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
+		if !how.Stolen { // a stolen node's replacement may already be waiting
+			if found, err := removeWaitingNode(ctx, c, args[0]); found || err != nil {
+				return err
+			}
+		}
 		cl, n, err := lookUpNode(ctx, c, args[0])
 		if err != nil {
 			return err

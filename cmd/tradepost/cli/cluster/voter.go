@@ -14,7 +14,7 @@ func nodePromote(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "promote NODE",
 		Short: "Promote a non-voting master to voter",
-		Long: `Promote a non-voting master: one that joined with --role nonvoter or was demoted. The command
+		Long: `Promote a non-voting master: one that was added with --role nonvoter or was demoted. The command
 waits until the master is healthy, has caught up and has become a voter. Run this command
 against any master.
 
