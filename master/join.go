@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/master/fsm"
@@ -156,11 +158,28 @@ func (s *joinServer) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
 		if plan.nodeRecordID, err = s.newNodeRecordID(members, plan.role, plan.site); err != nil {
 			return err
 		}
+		if err := plan.checkURL(req.URL, members); err != nil {
+			return err
+		}
 		version, err := tx.Version(tok)
 		plan.request = plan.buildRequest(tok, version, req)
 		return err
 	})
 	return plan, err
+}
+
+// checkURL refuses a URL with which the node could pose as another one.
+func (plan joinPlan) checkURL(url string, members *syncserver.Membership) error {
+	if canonical, err := nodeurl.Parse(url); canonical != url {
+		return cmp.Or[error](err, &crm.Error{Code: crm.CodeInvalid, Op: "join", Item: "url", Message: "write the URL as " + canonical})
+	}
+	claim := nodeurl.Claim{URL: url, Site: plan.site, Master: plan.role == auth.RoleMaster}
+	for _, n := range members.Nodes {
+		if err := claim.Check(nodeurl.Claim{URL: n.URL, Site: n.Site, Master: n.Role == auth.RoleMaster}); err != nil && n.Active {
+			return err
+		}
+	}
+	return nil
 }
 
 // joinActor returns the creator of a joining node's record, which names the token and the node's key.

@@ -40,46 +40,51 @@ func Join(ctx context.Context, s config.Settings, joinString string, env config.
 	if s, err = JoinSettings(s, joinString, env); err != nil {
 		return datadir.Identity{}, err
 	}
-	role := parsed.Role
-	if id, err := datadir.ReadIdentity(s.Dir); err == nil && id.JoinTokenID == parsed.Token.ID {
-		return id, errors.Join(datadir.SaveSettings(s), auth.RemoveJoinKeys(s.Dir))
+	id, err := datadir.ReadIdentity(s.Dir)
+	if err == nil && id.JoinTokenID == parsed.Token.ID {
+		err = errors.Join(datadir.SaveSettings(s), auth.RemoveJoinKeys(s.Dir)) // they may correct why it did not start
+	} else {
+		id, err = joinNewNode(ctx, s, parsed, env)
 	}
-	if err := datadir.Prepare("join", s.Dir); err != nil {
-		return datadir.Identity{}, err
-	}
-	key, err := auth.JoinKey(s.Dir, parsed.Token)
-	if err != nil {
-		return datadir.Identity{}, err
-	}
-	csr, err := auth.NewCSR(key)
-	if err != nil {
-		return datadir.Identity{}, err
-	}
-	req := &syncproto.Join{TokenID: parsed.Token.ID, Secret: parsed.Token.Secret, CSR: csr, Role: string(role), City: s.City,
-		URL: s.NodeURL(), Protocol: cmp.Or(env.Protocol, syncproto.MaxVersion)}
-	if role.AssignedRole() == auth.RoleMaster || s.Relay {
-		req.Sync = s.Advertised().Sync
-	}
-	if role.AssignedRole() == auth.RoleMaster {
-		req.Raft = s.Advertised().Raft
-	}
-	env.Dial = datadir.Identity{MasterURLs: parsed.MasterURLs}.Dialer(s, env.Dial).Dial
-	if err := (joinCheck{parsed, key, *req, env}).run(ctx, s); err != nil {
-		return datadir.Identity{}, err
-	}
-	resp, err := joinAnyMaster[*syncproto.Joined](ctx, parsed.Endpoints, auth.PinnedTLS(parsed.CAPin, env.Now, auth.ALPNJoin), req, env)
-	if err != nil {
-		return datadir.Identity{}, err
-	}
-	nodeCert, err := auth.NewNodeCert(resp.Cert, key)
-	if err != nil {
-		return datadir.Identity{}, fmt.Errorf("join: invalid certificate from the master: %w", err)
-	}
-	id, err := writeJoinedNodeFiles(s, parsed, resp, nodeCert, env)
 	if err == nil {
 		fetchWebCert(ctx, s, env)
 	}
 	return id, err
+}
+
+func joinNewNode(ctx context.Context, s config.Settings, token auth.JoinString, env config.Env) (id datadir.Identity, _ error) {
+	if err := datadir.Prepare("join", s.Dir); err != nil {
+		return id, err
+	}
+	key, err := auth.JoinKey(s.Dir, token.Token)
+	if err != nil {
+		return id, err
+	}
+	csr, err := auth.NewCSR(key)
+	if err != nil {
+		return id, err
+	}
+	req := &syncproto.Join{TokenID: token.Token.ID, Secret: token.Token.Secret, CSR: csr, Role: string(token.Role), City: s.City,
+		URL: s.NodeURL(), Protocol: cmp.Or(env.Protocol, syncproto.MaxVersion)}
+	if token.Role.AssignedRole() == auth.RoleMaster || s.Relay {
+		req.Sync = s.Advertised().Sync
+	}
+	if token.Role.AssignedRole() == auth.RoleMaster {
+		req.Raft = s.Advertised().Raft
+	}
+	env.Dial = datadir.Identity{MasterURLs: token.MasterURLs}.Dialer(s, env.Dial).Dial
+	if err := (joinCheck{token, key, *req, env}).run(ctx, s); err != nil {
+		return id, err
+	}
+	resp, err := joinAnyMaster[*syncproto.Joined](ctx, token, req, env)
+	if err != nil {
+		return id, err
+	}
+	nodeCert, err := auth.NewNodeCert(resp.Cert, key)
+	if err != nil {
+		return id, fmt.Errorf("join: invalid certificate from the master: %w", err)
+	}
+	return writeJoinedNodeFiles(s, token, resp, nodeCert, env)
 }
 
 const (
@@ -88,12 +93,13 @@ const (
 	joinRetryDelay = time.Second
 )
 
-// joinAnyMaster tries the masters at addrs until one responds. It stops at the first rejection, because every
+// joinAnyMaster tries the token's masters until one responds. It stops at the first rejection, because every
 // master would reject the request too. It tries again only after an interruption, so a wrong address fails at once.
-func joinAnyMaster[Reply syncproto.Frame](ctx context.Context, addrs []string, cfg *tls.Config, req *syncproto.Join, env config.Env) (none Reply, _ error) {
+func joinAnyMaster[Reply syncproto.Frame](ctx context.Context, j auth.JoinString, req *syncproto.Join, env config.Env) (none Reply, _ error) {
+	cfg := auth.PinnedTLS(j.CAPin, env.Now, auth.ALPNJoin)
 	for attempt, interrupted := 1, false; ; attempt++ {
 		var failures []string
-		for _, addr := range addrs {
+		for _, addr := range j.Endpoints {
 			resp, err := sendJoin(ctx, addr, cfg, req, env)
 			if reply, ok := resp.(Reply); ok {
 				return reply, nil

@@ -170,6 +170,6 @@ func (c joinCheck) checkMasters(ctx context.Context) error {
 
 // askToConnect makes the first available master at addrs connect to this node.
 func (c joinCheck) askToConnect(ctx context.Context, addrs ...string) (*syncproto.JoinChecked, error) {
-	c.request.Check = true
-	return joinAnyMaster[*syncproto.JoinChecked](ctx, addrs, auth.PinnedTLS(c.token.CAPin, c.env.Now, auth.ALPNJoin), &c.request, c.env)
+	c.request.Check, c.token.Endpoints = true, addrs
+	return joinAnyMaster[*syncproto.JoinChecked](ctx, c.token, &c.request, c.env)
 }

@@ -32,6 +32,9 @@ func JoinSettings(s config.Settings, joinString string, env config.Env) (config.
 		s.Proxy = cmp.Or(s.Proxy, tunnel.EnvironmentProxy(url))
 	}
 	s.Relay, s.URL = token.Role == auth.RoleRelay, cmp.Or(token.URL, s.URL)
+	if s.ACME.Directory == config.Default().ACME.Directory {
+		s.ACME.Directory = cmp.Or(token.ACMEDirectory, s.ACME.Directory)
+	}
 	if s.URL == "" && needsURL(s, token) {
 		env = env.WithDefaults()
 		if s.URL, err = lanURL(s, env); err != nil {

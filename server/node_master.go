@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
@@ -105,7 +106,11 @@ func (n *Node) newJoinToken(g auth.JoinGrant) (auth.JoinString, crm.Op, error) {
 			"add a replica, or ask to move to your own server"
 		return auth.JoinString{}, crm.Op{}, &crm.Error{Code: crm.CodeForbidden, Item: "role", Message: message}
 	}
-	return n.master.NewToken(g)
+	token, op, err := n.master.NewToken(g)
+	if !n.env.Hosted && n.settings.ACME.Directory != config.Default().ACME.Directory {
+		token.ACMEDirectory = n.settings.ACME.Directory
+	}
+	return token, op, err
 }
 
 func (n *Node) peers(ctx context.Context) ([]api.Peer, error) {

@@ -3,7 +3,6 @@ package fleet
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/text/language"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/webca"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/atlas"
@@ -117,7 +117,7 @@ func (p *nodePlan) build(rd *app.Reader) (err error) {
 	case err == nil:
 		err = p.checkSiteMatches()
 	}
-	return cmp.Or(err, p.checkURLIsFree(rd), p.revokeEarlierTokens(rd))
+	return cmp.Or(err, p.checkURL(rd), p.revokeEarlierTokens(rd))
 }
 
 func territoryCodes(rd *app.Reader) (codes []string, err error) {
@@ -195,22 +195,30 @@ func isSameCity(a, b string) bool {
 	return strings.EqualFold(a, b) || errA == nil && errB == nil && cityA == cityB
 }
 
-// checkURLIsFree refuses the URL of another node. A second replica of a site gets a better error later.
-func (p *nodePlan) checkURLIsFree(rd *app.Reader) error {
+// checkURL refuses a URL that another node has, or for which the node could get no certificate.
+func (p *nodePlan) checkURL(rd *app.Reader) error {
 	for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
-		if err != nil || p.grant.URL == "" {
+		if err != nil {
 			return err
 		}
 		site, role := rec.Value(crm.NodeSite).Str(), rec.Value(crm.NodeRole).Str()
-		if rec.Value(crm.NodeStatus).Str() == "active" && rec.Value(crm.NodeURL).Str() == p.grant.URL && !p.isSameBranch(site, role) {
-			return p.urlTakenError(fmt.Sprintf("node %d at %s", rec.Value(crm.NodeNumber).Int(), site))
+		if rec.Value(crm.NodeStatus).Str() == "removed" || p.isSameBranch(site, role) { // a second replica gets a better error
+			continue
+		}
+		if err := p.claim().Check(claimFor(rec.Value(crm.NodeURL).Str(), site, role)); err != nil {
+			return err
 		}
 	}
-	return nil
+	policy, err := webca.ReadPolicy(rd.Reader)
+	return cmp.Or(err, policy.CheckURL(p.grant.URL, p.grant.Site, p.claim().Master))
 }
 
-func (p *nodePlan) urlTakenError(node string) error {
-	return app.Invalid("url", "%s already has the URL %s; give each node its own URL, or remove that node first", node, p.grant.URL)
+func (p *nodePlan) claim() nodeurl.Claim {
+	return claimFor(p.grant.URL, p.grant.Site, string(p.grant.Role))
+}
+
+func claimFor(url, site, role string) nodeurl.Claim {
+	return nodeurl.Claim{URL: url, Site: site, Master: auth.Role(role).AssignedRole() == auth.RoleMaster}
 }
 
 // isSameBranch reports whether the new node and one with the given site and role would be replicas of one site.
@@ -231,8 +239,10 @@ func (p *nodePlan) revokeEarlierTokens(rd *app.Reader) error {
 		case t.Status != "open" && t.Status != "expired":
 		case p.isSameBranch(t.Site, t.Role), sameURL && t.Site == p.grant.Site:
 			addRevocation(rd, &p.request, rec)
-		case sameURL && t.Status == "open":
-			return p.urlTakenError("the waiting node at " + t.Site)
+		case t.Status == "open":
+			if err := p.claim().Check(claimFor(t.URL, t.Site, t.Role)); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -64,8 +64,14 @@ func addJoinedNodes(rd *app.Reader, tokens []api.JoinTokenInfo) error {
 }
 
 func joinTokenInfo(rec *crm.Record, now time.Time) api.JoinTokenInfo {
-	t := api.JoinTokenInfo{ID: rec.Value(crm.JoinTokenID).Str(), Site: rec.Value(crm.JoinTokenSite).Str(), Role: rec.Value(crm.JoinTokenRole).Str(),
-		URL: rec.Value(crm.JoinTokenURL).Str(), Status: rec.Value(crm.JoinTokenStatus).Str(), ExpiresAt: rec.Value(crm.JoinTokenUntil).Time().UTC()}
+	t := api.JoinTokenInfo{
+		ID:        rec.Value(crm.JoinTokenID).Str(),
+		Site:      rec.Value(crm.JoinTokenSite).Str(),
+		Role:      rec.Value(crm.JoinTokenRole).Str(),
+		URL:       rec.Value(crm.JoinTokenURL).Str(),
+		Status:    rec.Value(crm.JoinTokenStatus).Str(),
+		ExpiresAt: rec.Value(crm.JoinTokenUntil).Time().UTC(),
+	}
 	if t.Status == "open" && now.After(t.ExpiresAt) {
 		t.Status = "expired"
 	}

@@ -198,7 +198,8 @@ func unwrapJoin(text string) (version uint64, payload []byte, err error) {
 			return version, payload, nil
 		}
 	}
-	return 0, nil, newError(CodeJoinStringChecksum, "invalid join token (checksum mismatch): it is cut off or mistyped; copy and paste all of it")
+	return 0, nil, newError(CodeJoinStringChecksum,
+		"invalid join token (checksum mismatch): it is cut off or mistyped; copy and paste all of it")
 }
 
 func joinChecksum(prefix string, payload []byte) []byte {

@@ -28,7 +28,7 @@ func JoinerServerTLS(key *ecdsa.PrivateKey, port string) (*tls.Config, error) {
 // JoinerClientTLS returns the configuration that accepts only [JoinerServerTLS] with the key of the certificate request.
 func JoinerClientTLS(ca *x509.Certificate, csrDER []byte, port string) *tls.Config {
 	return baseClientTLS(Pin(ca), nil, checkALPN(port), func(state tls.ConnectionState) error {
-		key, err := verifiedCSRKey(csrDER)
+		key, err := VerifiedCSRKey(csrDER)
 		if err == nil && !key.Equal(state.PeerCertificates[0].PublicKey) {
 			return newError(CodeIdentityInvalid, "the server is not the joining node: check its address")
 		}

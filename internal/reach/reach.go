@@ -78,7 +78,8 @@ func (p Path) DialError(err error) error {
 	if e, ok := errors.AsType[*net.OpError](err); ok {
 		resolved = e.Addr
 	}
-	return p.failure(resolved, err.Error(), fmt.Sprintf("allow TCP port %s from %s to %s in all firewalls and NAT routers", port, p.From, p.To))
+	fix := fmt.Sprintf("allow TCP port %s from %s to %s in all firewalls and NAT routers", port, p.From, p.To)
+	return p.failure(resolved, err.Error(), fix)
 }
 
 func (p Path) failure(resolved net.Addr, reason, fix string) error {

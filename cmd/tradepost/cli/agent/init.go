@@ -81,7 +81,7 @@ func initCluster(ctx context.Context, c *cli.Env, o server.InitOptions) (err err
 	if secret, o.RecoveryKey, err = keyring.NewRecoveryKey(); err != nil {
 		return err
 	}
-	id, err := server.Init(ctx, o, config.Env{Now: c.Now})
+	id, err := server.Init(ctx, o, config.Env{Now: c.Now, Logger: newLogger(c, o.Settings)})
 	if err != nil {
 		return err
 	}

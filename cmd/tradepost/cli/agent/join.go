@@ -1,17 +1,17 @@
 package agent
 
 import (
-	"cmp"
 	"context"
+	"net"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
-	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // maxJoinFileBytes is the maximum size of a join token file.
@@ -33,12 +33,17 @@ the other masters can reach each other. If anything fails, fix it and repeat the
 		Example: `  tradepost node add lisbon --city Lisbon | ssh lisbon tradepost join - --dir /var/lib/tradepost`,
 		Args:    cli.WantArgs("[TOKEN]"),
 	}
-	sf.register(cmd)
+	sf.register(cmd, "relay")
 	cmd.Flags().StringVar(&file, "file", "", "file that contains the join token or command, or - for standard input")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		joinToken, err := readJoinToken(c, args, file)
 		if err != nil {
 			return err
+		}
+		var givenURL string
+		sf.complete = func(s config.Settings) (config.Settings, error) {
+			givenURL = s.URL
+			return server.JoinSettings(s, joinToken, config.Env{})
 		}
 		s, err := sf.prepare(c, cmd)
 		if err != nil {
@@ -50,15 +55,17 @@ the other masters can reach each other. If anything fails, fix it and repeat the
 			ctx, cancel = cli.WithTimeout(ctx, c)
 			defer cancel()
 		}
-		isRepeated := datadir.HasNode(s.Dir)
 		id, err := server.Join(ctx, s, joinToken, config.Env{Now: c.Now, Logger: newLogger(c, s)})
 		if err != nil {
 			return err
 		}
-		if isRepeated { // the flags may correct why the node did not start
-			err = datadir.SaveSettings(s)
+		if s.URL != givenURL {
+			c.Note("This node's URL is %s.", s.URL)
+			if net.ParseIP(nodeurl.Host(s.URL)) != nil {
+				c.Note("Make sure that the machine keeps this address, for example with a DHCP reservation.")
+			}
 		}
-		if err = cmp.Or(err, printIdentity(c, id, s.Dir, "")); err != nil {
+		if err := printIdentity(c, id, s.Dir, ""); err != nil {
 			return err
 		}
 		return sf.finish(cmd.Context(), c, s, false)

@@ -19,6 +19,8 @@ import (
 type settingsFlags struct {
 	config string
 	values config.Settings
+
+	complete func(config.Settings) (config.Settings, error) // if set, it is applied before the validation
 }
 
 // A stringSettingFlag is the flag for a string setting.
@@ -108,6 +110,11 @@ func loadSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.S
 	for _, f := range boolSettingFlags {
 		if flags.Changed(f.name) {
 			*f.field(&s) = *f.field(&sf.values)
+		}
+	}
+	if sf.complete != nil {
+		if s, err = sf.complete(s); err != nil {
+			return s, err
 		}
 	}
 	return s, withOrigin(c, s, flags, s.Validate())
