@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"encoding/hex"
 	"fmt"
 	"io"
 	"strings"
@@ -17,6 +18,9 @@ import (
 func tokenHolder(ctx context.Context, cl *client.Client, ref string) (entity, id string, err error) {
 	if _, err := crm.ParseRecordID(ref); err == nil {
 		return "contact", ref, nil
+	}
+	if !strings.Contains(ref, "@") {
+		return "", "", cli.UsageError(ref, "identify a user by email address, and a contact by ID")
 	}
 	user, err := findUser(ctx, cl, ref)
 	return "user", user.ID, err
@@ -60,7 +64,7 @@ this node. To revoke all of a user's on every node, run "tradepost user signout"
 		Example: `  tradepost user revoke ana@example.com
   tradepost user revoke 4f1c09ab77de2310`,
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-			if _, err := crm.ParseRecordID(args[0]); err != nil && !strings.Contains(args[0], "@") {
+			if _, err := hex.DecodeString(args[0]); err == nil { // a session ID
 				if err := cl.Sessions().Revoke(ctx, args[0]); err != nil {
 					return err
 				}

@@ -95,6 +95,7 @@ func mailboxSet(c *cli.Env) (cmd *cobra.Command) {
 		save := m.Update
 		switch box, err := m.Get(ctx, address); {
 		case err == nil:
+			c.Note("updating the existing mailbox %s", address)
 			in.MailboxSettings, in.Connection = box.MailboxSettings, *box.Connection
 		case crm.CodeOf(err) == crm.CodeNotFound:
 			in.Address, save = address, m.Create

@@ -64,6 +64,7 @@ func undoJob(ctx context.Context, c *cli.Env, cl *client.Client, number int, dry
 		if err := c.Confirm(fmt.Sprintf("revert all changes of job %d, %s", number, name)); err != nil {
 			return err
 		}
+		c.Note("reverting job %d, %s", number, name)
 	}
 	if job.Mass != nil {
 		return undoMassUpdate(ctx, c, cl, job.Mass.MassUpdate, dryRun)

@@ -41,6 +41,9 @@ func webhookSet(c *cli.Env) (cmd *cobra.Command) {
 			change.Enabled = &enabled
 		}
 		hook, err := w.Update(ctx, name, change)
+		if err == nil && address != "" {
+			c.Note("updated the existing webhook %s, which keeps its secret", name)
+		}
 		if crm.CodeOf(err) != crm.CodeNotFound || address == "" {
 			return hook, err
 		}
