@@ -6,7 +6,7 @@ const EntityServiceAccount EntityID = 13
 // Fields of a service account, read by package access.
 const (
 	ServiceAccountName        FieldID = 16
-	ServiceAccountRoles       FieldID = 17 // role names
+	ServiceAccountRoles       FieldID = 17 // role names; an account without any can only read metrics
 	ServiceAccountSite        FieldID = 18 // access level "territory" covers this site's territories; if empty, it covers only shared records
 	ServiceAccountAddresses   FieldID = 19 // allowed source ranges, such as 10.1.0.0/16; empty: any
 	ServiceAccountUntil       FieldID = 20
@@ -24,7 +24,7 @@ func serviceAccountEntity() *Entity {
 		properties: SystemProperties{AffectsDecisions: true},
 		Fields: []*Field{
 			newField(ServiceAccountName, "name", "Name", Text).with(unique).with(ignoreCase).with(maxBytes(64)),
-			newField(ServiceAccountRoles, "roles", "Roles", Choices).with(required), newField(ServiceAccountSite, "site", "Site", Text).with(indexed),
+			newField(ServiceAccountRoles, "roles", "Roles", Choices), newField(ServiceAccountSite, "site", "Site", Text).with(indexed),
 			newField(ServiceAccountAddresses, "addresses", "Addresses", Choices), newField(ServiceAccountUntil, "until", "Expires", Instant).with(required),
 			newField(ServiceAccountIdleDays, "idle_days", "Inactivity limit (days)", Integer), newField(ServiceAccountActive, "active", "Active", Bool),
 			newField(ServiceAccountStarted, "started", "Started", Instant),

@@ -60,7 +60,8 @@ type Status struct {
 	// corrupt local edits discarded since Open that no master had confirmed receiving
 	AbandonedEdits int `json:"abandoned,omitempty"`
 	// describes corruption of the journal or of the whole base; empty if there is none
-	Corruption string `json:"damage,omitempty"`
+	Corruption     string `json:"damage,omitempty"`
+	JournalCorrupt bool   `json:"-"` // the node refuses edits
 
 	StagedRev crm.Rev `json:"staged,omitempty"` // revision that the current catch-up or bootstrap has reached
 	TargetRev crm.Rev `json:"target,omitempty"` // revision at which that catch-up or bootstrap ends
@@ -101,6 +102,7 @@ func (r *Replica) Status() Status {
 		DiscardedCorruptRecords: r.repairer.counts.discardedCorruptRecords,
 		AbandonedEdits:          r.repairer.counts.abandonedEdits,
 		Corruption:              cmp.Or(r.repairer.journalCorruptionCause, r.repairer.baseCorruptionCause),
+		JournalCorrupt:          r.repairer.journalCorruptionCause != "",
 		StagedRev:               p.stagedRev,
 		TargetRev:               p.targetRev,
 	}

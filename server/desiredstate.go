@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/store"
@@ -203,7 +204,7 @@ func (cr *commandRunner) quiesce(ctx context.Context) error {
 		if !m.Leading() {
 			return nil
 		}
-		fleet, err := cr.readFleet(ctx)
+		fleet, err := readFleet(ctx, cr.node.backend())
 		if err != nil {
 			return err
 		}
@@ -230,8 +231,8 @@ func (cr *commandRunner) checkDigests() error {
 	return nil
 }
 
-func (cr *commandRunner) readFleet(ctx context.Context) (fleet discovery.Fleet, err error) {
-	_, err = cr.node.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) (err error) {
+func readFleet(ctx context.Context, node app.Node) (fleet discovery.Fleet, err error) {
+	_, err = node.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) (err error) {
 		fleet, err = discovery.Read(r)
 		return err
 	})
@@ -283,10 +284,13 @@ func (cr *commandRunner) checkRestartable(ctx context.Context) error {
 	if cr.node.env.Restartable == nil {
 		return errors.New("the node is not a standalone process: only a node started by `tradepost serve` can restart")
 	}
+	if p := health.RestartBlocker(cr.node.health.own()); p != nil && !cr.ownRecord.Restart.Forced {
+		return fmt.Errorf("the node might not start again: %s", p)
+	}
 	if err := cr.node.env.Restartable(ctx); err != nil || cr.node.master == nil || cr.ownRecord.Restart.Forced {
 		return err
 	}
-	fleet, err := cr.readFleet(ctx)
+	fleet, err := readFleet(ctx, cr.node.backend())
 	if err != nil {
 		return err
 	}

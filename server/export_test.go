@@ -37,7 +37,7 @@ func (n *Node) GossipKeys() *keyring.Keeper { return n.gossipKeys.keys }
 func (n *Node) Reports() *reports.Service   { return n.reports }
 
 func (n *Node) ReadFleet(ctx context.Context) (fleet discovery.Fleet, err error) {
-	return n.commands.readFleet(ctx)
+	return readFleet(ctx, n.backend())
 }
 
 func (n *Node) DrainWaitReason() string { return n.commands.drainWaitReason() }
@@ -55,8 +55,6 @@ func (n *Node) ApplyErasures(ctx context.Context) error { return n.keySync.apply
 func (n *Node) RenewCert(ctx context.Context) error { return n.renewer.Renew(ctx) }
 
 func (n *Node) UpstreamAddr() string { return n.upstreamAddr() }
-
-func (n *Node) NodeProblems() map[crm.NodeID]string { return n.nodeProblems() }
 
 func (n *Node) Members(ctx context.Context) ([]appfleet.Member, error) { return n.members(ctx) }
 
@@ -83,8 +81,6 @@ func (n *Node) NewBackupScheduler(s backup.Settings) (*backup.Scheduler, error) 
 func (n *Node) ExchangeReports(ctx context.Context, addr string) error {
 	return n.fleetSync.exchange(ctx, addr, replyAges)
 }
-
-func (n *Node) OverdueNodes(at time.Time) []crm.NodeID { return n.nodeReports.Overdue(at, true) }
 
 // ReportTimes returns when the cached health reports were made.
 func (n *Node) ReportTimes() (times []time.Time) {

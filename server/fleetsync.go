@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -32,16 +35,22 @@ const (
 // refreshTimeout is how long a client of a replica waits for the other nodes' reports.
 const refreshTimeout = 2 * time.Second
 
+// A replica fetches the other nodes' reports again after reportsRefreshAge, and relies on them until reportsMaxAge.
+const (
+	reportsRefreshAge = 30 * time.Second
+	reportsMaxAge     = 45 * time.Second
+)
+
 // A fleetSync exchanges status reports with other nodes. A replica receives the other nodes' reports only
 // when a client needs them. Otherwise its idle traffic would grow by a report for every node.
 type fleetSync struct {
-	node       *Node
-	refreshes  chan chan struct{} // refresh → Run, which closes the inner channel when it is done
-	hasReports atomic.Bool        // the last response had whole reports
+	node      *Node
+	refreshes chan chan struct{}        // refresh → Run, which closes the inner channel when it is done
+	fetchedAt atomic.Pointer[time.Time] // of the last response with whole reports
 
-	// sentState passes the sync state in the last report to Run. Refreshes and rollouts send reports too, and the
+	// sent passes the last report to Run. Refreshes and rollouts send reports too, and the
 	// state can change during the handshake.
-	sentState      atomic.Pointer[api.SyncState]
+	sent           atomic.Pointer[api.NodeReport]
 	exchangeMillis atomic.Int64 // see monitor.Report.ExchangeMillis
 }
 
@@ -55,20 +64,31 @@ func (f *fleetSync) Run(ctx context.Context) error {
 	return nil
 }
 
+// runAtMaster reports to the other masters concurrently, so that a silent one delays no other.
 func (f *fleetSync) runAtMaster(ctx context.Context) {
 	n := f.node
+	var exchanges sync.WaitGroup
+	defer exchanges.Wait()
+	var inFlight sync.Map // by address
 	var reportedAt time.Time
-	var reportedBlocker string
+	var reported string
 	for ok := true; ok; ok = concurrency.Sleep(ctx, time.Second) {
-		blocker := n.commands.drainWaitReason() // a change is reported at once, because an admin is waiting
-		if blocker == reportedBlocker && n.env.Now().Sub(reportedAt).Abs() < n.nodeReports.MasterInterval() {
+		state := fmt.Sprint(n.commands.drainWaitReason(), n.health.own().Codes(), n.master.Leading())
+		if state == reported && n.env.Now().Sub(reportedAt).Abs() < n.nodeReports.MasterInterval() {
 			continue
 		}
-		reportedAt, reportedBlocker = n.env.Now(), blocker
+		reportedAt, reported = n.env.Now(), state
 		for _, addr := range n.otherMasterAddrs(ctx) {
-			if err := f.exchange(ctx, addr, replyReports); err != nil {
-				n.log().Debug("status exchange failed", "address", addr, "error", err)
+			if _, busy := inFlight.LoadOrStore(addr, true); busy {
+				continue
 			}
+			exchanges.Go(func() {
+				defer inFlight.Delete(addr)
+				err := concurrency.CatchPanic(n.log(), func() error { return f.exchange(ctx, addr, replyReports) })
+				if err != nil {
+					n.log().Debug("status exchange failed", "address", addr, "error", err)
+				}
+			})
 		}
 	}
 }
@@ -76,7 +96,7 @@ func (f *fleetSync) runAtMaster(ctx context.Context) {
 func (f *fleetSync) runAtReplica(ctx context.Context) {
 	n := f.node
 	try := func(retry *backoff, reply replyKind) (ok bool) {
-		addr := n.upstreamAddr()
+		addr := n.replica.Status().Master
 		if addr == "" || !retry.ready(n.env.Now()) {
 			return false
 		}
@@ -89,23 +109,27 @@ func (f *fleetSync) runAtReplica(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	var schedule reportSchedule
-	var reportRetry, refreshRetry backoff
+	var reportRetry, refreshRetry, offlineRetry backoff
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case done := <-f.refreshes:
-			if !f.hasReports.Load() {
+			if !f.fetchedWithin(reportsRefreshAge) {
 				try(&refreshRetry, replyReports)
 			}
 			close(done)
 		case <-tick.C:
-			if sent := f.sentState.Swap(nil); sent != nil {
-				schedule.reported.state = *sent
+			if sent := f.sent.Swap(nil); sent != nil {
+				schedule.reported.state, schedule.reported.problems = sent.Sync.State, problemsKey(sent.Problems)
 			}
 			c := f.condition()
 			received, sent := n.traffic.Total()
-			if schedule.due(c, received+sent, n.env.Now()) && try(&reportRetry, replyAges) {
+			retry := &reportRetry
+			if c.state == api.SyncOffline { // failures from before or during an outage must not delay the report after it
+				retry, reportRetry, refreshRetry = &offlineRetry, backoff{}, backoff{}
+			}
+			if schedule.due(c, received+sent, n.env.Now()) && try(retry, replyAges) {
 				schedule.record(c, received+sent, n.env.Now())
 			}
 		}
@@ -115,12 +139,18 @@ func (f *fleetSync) runAtReplica(ctx context.Context) {
 // condition returns this replica's current condition.
 func (f *fleetSync) condition() condition {
 	n := f.node
-	s := n.replica.Status()
+	s, h := n.replica.Status(), n.health.own()
 	return condition{
-		upstream: n.keySync.source(), state: n.syncMonitor.Status().State, ready: s.Ready, diverged: len(s.Diverged) > 0,
+		upstream: n.keySync.source(), state: n.syncMonitor.Status().State, ready: s.Ready,
 		drainBlocker: n.commands.drainWaitReason(), downstream: n.nodeReports.DownstreamStates(n.env.Now()),
-		problems: fmt.Sprint(n.problems.codes()),
+		problems: problemsKey(h.Problems), storageFailed: health.RestartBlocker(h) != nil,
+		latency: monitor.LatencyClass(n.health.latency.Latency()),
 	}
+}
+
+func (f *fleetSync) fetchedWithin(d time.Duration) bool {
+	at := f.fetchedAt.Load()
+	return at != nil && time.Since(*at) < d
 }
 
 // periodicReply returns the response that this node needs when no client is waiting.
@@ -131,10 +161,10 @@ func (f *fleetSync) periodicReply() replyKind {
 	return replyAges
 }
 
-// refresh makes a connected replica fetch the other nodes' reports, unless its last exchange returned them.
+// refresh makes a connected replica fetch the other nodes' reports, unless it has recent ones.
 // If that takes longer than timeout, refresh returns and the exchange continues.
 func (f *fleetSync) refresh(ctx context.Context, timeout time.Duration) {
-	if f.hasReports.Load() || f.node.upstreamAddr() == "" {
+	if f.fetchedWithin(reportsRefreshAge) || f.node.upstreamAddr() == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -177,15 +207,15 @@ func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) 
 			n.nodeReports.MergeAges(list, n.id.Node, n.env.Now())
 		} else {
 			n.nodeReports.Merge(list, crm.NodeID(id.Node), n.id.Node, false, n.env.Now())
+			f.fetchedAt.Store(new(time.Now()))
 			for _, r := range list {
 				if n.master != nil && r.Node == crm.NodeID(id.Node) && r.Health.SystemClock.IsZero() {
 					n.clock.Observe(time.UnixMilli(r.AtMillis).Sub(n.env.Now()), time.Since(start))
 				}
 			}
 		}
-		f.sentState.Store(&sent[len(sent)-1].Health.Sync.State)
+		f.sent.Store(&sent[len(sent)-1].Health)
 		f.exchangeMillis.Store(time.Since(start).Milliseconds())
-		f.hasReports.Store(reply == replyReports)
 		return nil
 	})
 }
@@ -201,6 +231,9 @@ func (f *fleetSync) serve(ctx context.Context, c net.Conn, from crm.NodeID) erro
 		return err
 	}
 	n := f.node
+	if list, err = f.withoutForged(list, from); err != nil {
+		return err
+	}
 	for _, r := range list { // both nodes may have been switched off
 		n.clock.Corroborate(r.Health.SystemClock.Add(r.Age()))
 	}
@@ -215,13 +248,30 @@ func (f *fleetSync) serve(ctx context.Context, c net.Conn, from crm.NodeID) erro
 	return fmt.Errorf("read status reports: reply kind %q is unknown", reply[0])
 }
 
+// withoutForged drops the reports that a replica sends about nodes that it may not serve. Otherwise a stolen branch could
+// turn clients away from any node.
+func (f *fleetSync) withoutForged(list []monitor.Report, from crm.NodeID) ([]monitor.Report, error) {
+	if !slices.ContainsFunc(list, func(r monitor.Report) bool { return r.Node != from }) {
+		return list, nil
+	}
+	readMembership := f.node.replica.Membership
+	if f.node.master != nil {
+		readMembership = f.node.master.Membership
+	}
+	m, err := readMembership()
+	if err != nil || m.Nodes[from].Role == auth.RoleMaster {
+		return list, err
+	}
+	return slices.DeleteFunc(list, func(r monitor.Report) bool { return r.Node != from && !m.MayServe(from, r.Node) }), nil
+}
+
 // reports returns the reports of all other nodes or only of downstream nodes, and last that of this node.
 func (f *fleetSync) reports(ctx context.Context, onlyDownstream bool) ([]monitor.Report, error) {
 	n := f.node
-	ownHealth, err := n.health(ctx)
+	own, err := n.report(ctx)
 	now := n.env.Now()
 	return append(n.nodeReports.List(now, onlyDownstream), monitor.Report{Node: n.id.Node, AtMillis: now.UnixMilli(),
-		ExchangeMillis: f.exchangeMillis.Load(), Health: ownHealth}), err
+		ExchangeMillis: f.exchangeMillis.Load(), Health: own}), err
 }
 
 // sendAll sends all reports to a node. Only masters get the traffic history, which is most of a report's size.
@@ -254,7 +304,7 @@ func (f *fleetSync) receive(ctx context.Context, c io.Reader, from crm.NodeID) (
 // knownNodes returns the nodes that have a record in the local store.
 func (f *fleetSync) knownNodes(ctx context.Context) (map[crm.NodeID]bool, error) {
 	known := map[crm.NodeID]bool{}
-	if f.node.backend().Ready() != nil {
+	if err := f.node.backend().Ready(); err != nil && crm.CodeOf(err) != crm.CodeNoLeader {
 		return known, nil
 	}
 	_, err := f.node.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"fmt"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/server/monitor"
 )
@@ -40,17 +42,30 @@ const (
 	// about 1% of a slow link.
 	progressReportBytes    = 600_000
 	progressReportInterval = 30 * time.Second
+	// latencyReportInterval limits the reports of a latency that keeps changing.
+	latencyReportInterval = 2 * time.Minute
 )
 
 // A condition is the part of a replica's health whose changes the masters should learn promptly.
 type condition struct {
-	upstream     keySource // changes if the upstream restarts, which may lose the last report
-	state        api.SyncState
-	ready        bool
-	diverged     bool
-	drainBlocker string
-	problems     string
-	downstream   string // at a relay, the sync states of the nodes that it serves
+	upstream      keySource // changes if the upstream restarts, which may lose the last report
+	state         api.SyncState
+	ready         bool
+	storageFailed bool
+	latency       int // see monitor.LatencyClass
+	drainBlocker  string
+	problems      string
+	downstream    string // at a relay, the conditions of the nodes that it serves
+}
+
+// problemsKey returns a text that changes with the problems, except those that follow from the sync state.
+func problemsKey(problems []api.NodeProblem) (key string) {
+	for _, p := range problems {
+		if p.Code != health.CodeOffline && p.Code != health.CodeSyncStalled {
+			key += fmt.Sprintln(p.Code, p.Blocking)
+		}
+	}
+	return key
 }
 
 // A reportSchedule decides when a replica reports its health. A reconnect alone causes no report.
@@ -71,9 +86,16 @@ func (s *reportSchedule) due(c condition, bytes int64, now time.Time) bool {
 		s.backlogSince = now
 	}
 	age := now.Sub(s.reportedAt).Abs()
+	if age < latencyReportInterval && s.reported.latency != 0 {
+		c.latency = s.reported.latency
+	}
 	switch {
+	case c.storageFailed && c.problems != s.reported.problems: // the node may be unable to keep a session
+		return true
 	case c.upstream == keySource{}:
 		return false
+	case c.ready && c.problems != s.reported.problems:
+		return true
 	case c.drainBlocker != s.reported.drainBlocker: // an admin is waiting
 		return true
 	case c.state != api.SyncCatchingUp:

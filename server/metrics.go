@@ -25,7 +25,7 @@ func (m nodeMetrics) register() {
 		meter.NewFuncCollector("node_info", "Node identity, for joining with other metrics by instance; always 1.", func(report meter.ReportFunc) {
 			report(1, fmt.Sprint(n.id.Node), n.id.Site, string(n.id.Role))
 		}, "node", "site", "role"),
-		n.problems.metric(),
+		m.health(),
 		m.storeGauge("store_size_bytes", "Size of the database file.", func(s store.Stats) float64 { return float64(s.Bytes) }),
 		m.storeGauge("store_free_pages", "Pages that can be reused.", func(s store.Stats) float64 { return float64(s.FreePages) }),
 		m.storeGauge("store_freelist_bytes", "Size of the freelist.", func(s store.Stats) float64 { return float64(s.Freelist) }),
@@ -43,6 +43,8 @@ func (m nodeMetrics) register() {
 		m.recordGauge("service_accounts",
 			"Service accounts by the state of their API key: active, stopped (disabled) or ended (expired).",
 			m.countServiceAccounts, "state"),
+		m.recordGauge("metrics_key_expiry_timestamp_seconds",
+			"Expiry of each enabled service account that can only read metrics, as Unix time.", metricsKeyExpiries, "account"),
 		m.recordGauge("records", "Live records of the main built-in entities on this node.", countRecords, "entity"),
 	)
 	m.registerSync()
@@ -158,6 +160,15 @@ func (m nodeMetrics) countServiceAccounts(rd *store.Reader) (map[string]int, err
 			counts[string(reason)]++
 		default: // the other refusal reasons depend on the request, not on the account
 			counts["active"]++
+		}
+	})
+}
+
+func metricsKeyExpiries(rd *store.Reader) (map[string]int, error) {
+	times := map[string]int{}
+	return times, eachRecord(rd, crm.EntityServiceAccount, func(rec *crm.Record) {
+		if a := (access.ServiceAccount{Record: rec}); a.Active() && a.MetricsOnly() {
+			times[rec.Value(crm.ServiceAccountName).Str()] = int(rec.Value(crm.ServiceAccountUntil).Time().Unix())
 		}
 	})
 }

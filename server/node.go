@@ -36,7 +36,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app/sales"
 	"github.com/tradepost-crm/tradepost/app/webhook"
 	"github.com/tradepost-crm/tradepost/app/workflow"
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
@@ -129,6 +128,7 @@ type Node struct {
 	commands           commandRunner
 	clock              *nodeclock.Clock
 	problems           problemChecks
+	health             healthMonitor
 	app                *app.App
 	plugins            *plugin.Host
 	http               *httpapi.Server
@@ -162,6 +162,9 @@ func openInheriting(s config.Settings, env config.Env, from inherited) (*Node, e
 	if env.ConfigProblem != nil && !env.Hosted {
 		n.problems.add(env.ConfigProblem)
 	}
+
+	n.health.node, n.health.disk = n, monitor.NewDisk(s.Dir, env.ProbeDisk)
+	n.health.wanted = make(chan struct{}, 1)
 	n.fleetSync.refreshes = make(chan chan struct{})
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
 	n.rebuiltFiles = integrity.Rebuild(s, id, n.env)
@@ -254,7 +257,6 @@ func (n *Node) openStorage() (err error) {
 		n.storage = &storageMeter{master: n.master, now: n.env.Now}
 		err = n.openBackups()
 	} else if err == nil {
-		n.problems.add(func() *api.NodeProblem { return unknownNodeProblem(n.replica.Status()) })
 		err = openSecondCopy(n)
 	}
 	return err
@@ -393,12 +395,12 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 		}
 	} else {
 		loops = append(loops, n.replica.Run, n.lease.Run, accessChecker{n}.Run, n.syncMonitor.Run, offerSender{n}.Run, n.reports.RunAtBranch)
-		loops = append(loops, clockKeeper{n}.followMasters, masterURLWatcher{n}.Run)
+		loops = append(loops, clockKeeper{n}.followMasters, masterURLWatcher{n}.Run, n.health.RunAtReplica)
 	}
 	loops = append(loops, n.renewer.Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run, n.blobs.Run)
 	loops = append(loops, n.scrubbers()...)
 	loops = append(loops, func(ctx context.Context) error { return reportRebuiltFiles(ctx, n) })
-	loops = append(loops, clockKeeper{n}.Run)
+	loops = append(loops, clockKeeper{n}.Run, n.health.disk.Run)
 	if n.replica != nil {
 		loops = append(loops, n.sealedKeys.Run, n.keySync.RunDiskKeys)
 	}

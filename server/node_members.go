@@ -3,14 +3,13 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
-	"github.com/tradepost-crm/tradepost/app/fleet/syncstate"
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
@@ -29,10 +28,7 @@ func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
 	}
 	list, err := listMembers(ctx)
 	byNode := withGossip(list, n.gossipMembers())
-	var refresh sync.WaitGroup
-	refresh.Go(func() { n.fleetSync.refresh(ctx, refreshTimeout) })
-	liveness := n.liveness(ctx)
-	refresh.Wait()
+	liveness := n.health.refresh(ctx)
 	now := n.env.Now()
 	for _, report := range n.nodeReports.Ages(now) {
 		m := byNode[report.Node]
@@ -44,25 +40,20 @@ func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
 		m.Node, m.Status, m.LastReport = report.Node, &report.Health, report.ReportedAt
 		byNode[report.Node] = m
 	}
-	observed := n.siteMonitor.Observed()
+	fleet, fleetErr := readFleet(ctx, n.backend())
+	peers := n.health.peers(fleet, liveness)
 	for id, m := range byNode {
-		m = withLiveness(m, liveness)
-		m.Sync = syncstate.Remote(m.Reachability, n.nodeReports.Health(id).Sync, observed[id].Status)
-		byNode[id] = m
+		p, isMember := peers[id]
+		p.Removed = !isMember
+		m.Health, m.LagSeconds, m.Sync = health.OfPeer(p), p.LagSeconds(), p.Sync
+		byNode[id] = withLiveness(m, liveness)
 	}
-	ownHealth, healthErr := n.health(ctx)
+	own, reportErr := n.report(ctx)
 	self := byNode[n.id.Node]
-	self.Node, self.Status, self.LastReport, self.LastSeen, self.Reachability = n.id.Node, &ownHealth, now, time.Time{}, api.Reachable
-	self.Sync = &ownHealth.Sync
+	self.Node, self.Status, self.LastReport, self.LastSeen, self.Reachability = n.id.Node, &own, now, time.Time{}, api.Reachable
+	self.Health, self.LagSeconds, self.Sync = health.Of(own.Problems...), &own.LagSeconds, &own.Sync
 	byNode[n.id.Node] = self
-	return slices.Collect(maps.Values(byNode)), errors.Join(err, healthErr)
-}
-
-func (n *Node) liveness(ctx context.Context) syncserver.Liveness {
-	if n.master != nil {
-		return n.master.Liveness()
-	}
-	return n.replica.Liveness(ctx)
+	return slices.Collect(maps.Values(byNode)), cmp.Or(err, fleetErr, reportErr)
 }
 
 func reachabilityOf(node crm.NodeID, l syncserver.Liveness) api.Reachability {
@@ -85,9 +76,9 @@ func withLiveness(m appfleet.Member, l syncserver.Liveness) appfleet.Member {
 		m.LastSeen = slices.MaxFunc([]time.Time{at, m.LastSeen, m.LastReport}, time.Time.Compare)
 	}
 	if m.Status != nil && !reachable { // a dead leader's last report still claims leadership
-		health := *m.Status
-		health.IsLeader = false
-		m.Status = &health
+		report := *m.Status
+		report.IsLeader = false
+		m.Status = &report
 	}
 	return m
 }
@@ -154,10 +145,9 @@ func (n *Node) membersFromReplica(ctx context.Context) (out []appfleet.Member, e
 // measured.
 var cityRTTEstimates = sync.OnceValue(wan.World)
 
-// discoveryHints returns the round-trip time and last error of each node, for a client at the site. It
-// uses only local information.
-func (n *Node) discoveryHints(fleet discovery.Fleet, site string) map[crm.NodeID]discovery.Hint {
-	nodeProblems, measured, fromCity := n.nodeProblems(), n.Matrix(), cmp.Or(fleet.Sites[site].City, site)
+// discoveryHints returns the round-trip time and last error of each node, for a client at the site.
+func (n *Node) discoveryHints(ctx context.Context, fleet discovery.Fleet, site string) map[crm.NodeID]discovery.Hint {
+	unavailable, measured, fromCity := n.health.unavailable(ctx, fleet, site), n.Matrix(), cmp.Or(fleet.Sites[site].City, site)
 	out := map[crm.NodeID]discovery.Hint{}
 	for _, node := range fleet.Nodes {
 		toCity := cmp.Or(node.City, fleet.Sites[node.Site].City, node.Site)
@@ -170,25 +160,7 @@ func (n *Node) discoveryHints(fleet discovery.Fleet, site string) map[crm.NodeID
 		if !known {
 			rtt = 0
 		}
-		out[node.Node] = discovery.Hint{RTT: rtt, LastError: nodeProblems[node.Node]}
-	}
-	return out
-}
-
-// nodeProblems returns the reasons why nodes may be unavailable. It ignores "not ready" reports from other
-// nodes, which are already stale when they arrive. A client gets a node's readiness from that node.
-func (n *Node) nodeProblems() map[crm.NodeID]string {
-	out := map[crm.NodeID]string{}
-	for _, id := range n.nodeReports.Overdue(n.env.Now(), n.master == nil) {
-		out[id] = "no recent status report"
-	}
-	for _, g := range n.gossipMembers() {
-		if g.State != gossip.Alive {
-			out[crm.NodeID(g.Node)] = "gossip state: " + g.State.String()
-		}
-	}
-	if delete(out, n.id.Node); n.backend().Ready() != nil {
-		out[n.id.Node] = "not ready"
+		out[node.Node] = discovery.Hint{RTT: rtt, LastError: unavailable[node.Node]}
 	}
 	return out
 }

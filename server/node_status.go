@@ -12,7 +12,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
-	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/monitor"
@@ -59,12 +58,8 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 			})
 		}
 	}
-	if err := n.backend().Ready(); err != nil {
-		s.NotReady = err.Error()
-	}
-	s.Ready = s.NotReady == ""
+	s.SetHealth(n.health.own())
 	s.FieldEncryption = n.keys.CheckCanEncrypt() == nil
-	s.Problems = n.problems.current()
 	n.keyChecker.fillStatus(&s)
 	if n.app != nil {
 		outgoing.AddStatus(n.app, &s)
@@ -158,52 +153,50 @@ func (n *Node) relayStatus(r *replica.RelayStatus) *api.RelayStatus {
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// health returns this node's health report.
-func (n *Node) health(ctx context.Context) (api.NodeHealth, error) {
+// report returns what this node tells the other nodes about itself.
+func (n *Node) report(ctx context.Context) (api.NodeReport, error) {
 	s, err := n.Status(ctx)
 	if err != nil {
-		return api.NodeHealth{}, err
+		return api.NodeReport{}, err
 	}
-	health := api.NodeHealth{Version: s.Version, NotReady: s.NotReady, LagSeconds: s.LagSeconds, CertificateExpiresAt: n.cert.ExpiresAt().UTC()}
-	health.Clock = n.env.Now().UTC().Truncate(time.Second)
+	report := api.NodeReport{Version: s.Version, LagSeconds: s.LagSeconds, CertificateExpiresAt: n.cert.ExpiresAt().UTC()}
+	report.Clock = n.env.Now().UTC().Truncate(time.Second)
 	if clock := n.clock.State(); clock.Estimated() {
-		health.SystemClock = clock.System.UTC().Truncate(time.Second)
+		report.SystemClock = clock.System.UTC().Truncate(time.Second)
 	}
-	health.Problems, health.SecondCopy = n.problems.codes(), n.secondCopy != nil
-	health.DrainBlockers = n.commands.drainWaitReason()
+	report.Problems, report.SecondCopy = s.Problems, n.secondCopy != nil
+	report.DrainBlockers = n.commands.drainWaitReason()
 	if r := s.ReplicaStatus; r != nil {
-		health.Connected, health.Upstream, health.UpstreamRTTMillis, health.LastError = r.Connected, r.Master, r.RTTMillis, string(r.Code)
-		health.Pending, health.OldestPending, health.Diverged = r.Outbox.Entries, r.Outbox.Oldest, len(r.Diverged) > 0
+		report.Connected, report.Upstream, report.UpstreamRTTMillis, report.LastError = r.Connected, r.Master, r.RTTMillis, string(r.Code)
+		report.Pending, report.OldestPending, report.Diverged = r.Outbox.Entries, r.Outbox.Oldest, len(r.Diverged) > 0
 		if s.FieldEncryption {
-			health.OfflineUnlock = r.SealedKeys.Method()
+			report.OfflineUnlock = r.SealedKeys.Method()
 		}
-		health.Verified, health.Sync, health.Traffic = r.Verified, r.Sync, r.Traffic
+		report.Verified, report.Sync, report.Traffic = r.Verified, r.Sync, r.Traffic
 		if r.Lease != nil {
-			health.Lease, health.LeaseSeconds = r.Lease.State, r.Lease.RemainingSeconds
+			report.Lease, report.LeaseSeconds = r.Lease.State, r.Lease.RemainingSeconds
 		}
 	} else {
-		health.IsLeader = s.IsLeader
+		report.IsLeader = s.IsLeader
 		if hashes := n.master.Checkpoints(); len(hashes) > 0 {
-			health.StateHashIndex, health.StateHash = hashes[len(hashes)-1].RaftIndex, hashes[len(hashes)-1].Sum
+			report.StateHashIndex, report.StateHash = hashes[len(hashes)-1].RaftIndex, hashes[len(hashes)-1].Sum
 		}
 	}
-	health.Requests = n.prober.RequestRate()
-	if health.DiskFree, err = platform.FreeBytes(n.settings.Dir); err != nil {
-		return health, err
-	}
+	report.Requests = n.prober.RequestRate()
+	report.DiskFree, report.Latency = n.health.disk.State().Free, n.health.latency.Latency()
 	err = filepath.WalkDir(n.settings.Dir, func(_ string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
 			if info, statErr := d.Info(); statErr == nil {
-				health.DiskUsed += info.Size()
+				report.DiskUsed += info.Size()
 			}
 		}
 		return nil // files may be removed during the walk
 	})
 	if err != nil || n.backend().Ready() != nil {
-		return health, err
+		return report, err
 	}
 	_, err = n.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
-		health.Records = 0
+		report.Records = 0
 		for _, e := range r.Schema().Entities {
 			if e.System {
 				continue
@@ -212,9 +205,12 @@ func (n *Node) health(ctx context.Context) (api.NodeHealth, error) {
 			if err != nil {
 				return err
 			}
-			health.Records += count
+			report.Records += count
 		}
 		return nil
 	})
-	return health, err
+	if crm.CodeOf(err) == crm.CodeCorrupt { // the report is how the masters learn of the damage
+		return report, nil
+	}
+	return report, err
 }

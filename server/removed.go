@@ -1,7 +1,6 @@
 package server
 
 import (
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/replica"
 )
@@ -14,12 +13,4 @@ func checkMember(r *replica.Replica) error {
 		return nil
 	}
 	return &crm.Error{Code: crm.CodeRemoved, Message: removedMessage + "; sign in at another node"}
-}
-
-func removalProblem(r *replica.Replica) *api.NodeProblem {
-	if !r.Removed() {
-		return nil
-	}
-	return &api.NodeProblem{Code: crm.CodeRemoved, Blocking: true, Message: removedMessage,
-		Remedy: "Use another node; " + crm.ReplaceNodeAdvice + "."}
 }

@@ -5,9 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/server/monitor"
@@ -52,7 +54,9 @@ func (r *rolloutAgent) open(n *Node) *httpapi.Rollouts {
 }
 
 func (r *rolloutAgent) verify(s *rollout.State) api.RolloutReport {
-	return s.Verify(r.node.prober.Links(), r.node.discoveryHints)
+	return s.Verify(r.node.prober.Links(), func(f discovery.Fleet, site string) map[crm.NodeID]discovery.Hint {
+		return r.node.discoveryHints(context.Background(), f, site) // a master does not wait
+	})
 }
 
 // Run takes part in rollouts until ctx ends.
@@ -186,9 +190,9 @@ func (r *rolloutAgent) health(ctx context.Context) (rollout.Health, error) {
 	for _, s := range raft.Servers {
 		h.Masters[s.Node] = rollout.RaftPeer{IsVoter: s.Voter, Healthy: s.Healthy}
 	}
-	ownHealth, err := n.health(ctx)
+	ownReport, err := n.report(ctx)
 	hashes := n.master.Checkpoints()
-	own := monitor.Report{Node: n.id.Node, Health: ownHealth, ReportedAt: ownHealth.Clock}
+	own := monitor.Report{Node: n.id.Node, Health: ownReport, ReportedAt: ownReport.Clock}
 	for _, report := range append(n.nodeReports.List(n.env.Now(), false), own) {
 		if report.AgeMillis <= max(rolloutReportTTL, 3*reportInterval(report.ExchangeMillis)).Milliseconds() {
 			h.NodeStatus[report.Node] = rolloutStatusOf(report.Health, report.ReportedAt, hashes)
@@ -199,12 +203,12 @@ func (r *rolloutAgent) health(ctx context.Context) (rollout.Health, error) {
 
 // rolloutStatusOf converts a health report for the rollout runner. A replica verifies its own digests. A
 // master's state hash is compared here with this master's hashes.
-func rolloutStatusOf(health api.NodeHealth, reportedAt time.Time, hashes []master.Checkpoint) rollout.NodeStatus {
-	status := rollout.NodeStatus{Ready: health.NotReady == "", DiskFree: health.DiskFree, VerifiedRev: health.Verified, DigestMismatch: health.Diverged,
-		UnsentEdits:       health.Pending + health.Sync.Uploads.Files,
-		CertificateExpiry: health.CertificateExpiresAt, Clock: health.Clock, ReceivedAt: reportedAt}
-	if i := slices.IndexFunc(hashes, func(m master.Checkpoint) bool { return m.RaftIndex == health.StateHashIndex }); i >= 0 {
-		status.VerifiedRev, status.DigestMismatch = hashes[i].Rev, hashes[i].Sum != health.StateHash
+func rolloutStatusOf(report api.NodeReport, reportedAt time.Time, hashes []master.Checkpoint) rollout.NodeStatus {
+	status := rollout.NodeStatus{Health: health.Of(report.Problems...), VerifiedRev: report.Verified, DigestMismatch: report.Diverged,
+		UnsentEdits: report.Pending + report.Sync.Uploads.Files,
+		Clock:       report.Clock, ReceivedAt: reportedAt}
+	if i := slices.IndexFunc(hashes, func(m master.Checkpoint) bool { return m.RaftIndex == report.StateHashIndex }); i >= 0 {
+		status.VerifiedRev, status.DigestMismatch = hashes[i].Rev, hashes[i].Sum != report.StateHash
 	}
 	return status
 }

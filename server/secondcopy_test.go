@@ -286,7 +286,7 @@ func TestSecondCopy_CatchesUpOnAnyDisk(t *testing.T) {
 			var nodes api.Items[api.Node]
 			err := d.hq.Client.Do(d.Context(), "GET", "/api/v1/nodes", nil, &nodes)
 			for _, n := range nodes.Items {
-				if n.Health != nil && slices.Contains(n.Health.Problems, secondcopy.CodeFailed) {
+				if n.Health.Has(secondcopy.CodeFailed) {
 					return nil
 				}
 			}

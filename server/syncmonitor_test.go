@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server"
-	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -118,15 +118,15 @@ func TestTraffic_SurvivesRestarts(t *testing.T) {
 		hq, branch := newPair(t)
 		time.Sleep(time.Minute) // virtual time
 		branch.Stop()
-		own, reported := branch.TrafficDays()[0], branchAt(t, hq).Health.Traffic
+		own, reported := branch.TrafficDays()[0], branchAt(t, hq).Report.Traffic
 		if len(reported) != 1 || reported[0].Received == 0 || reported[0].Received > own.Received {
 			t.Fatalf("the branch counted %+v and reported %+v", own, reported)
 		}
 		hq.Stop()
 		hq = servertest.Start(t, hq.Settings)
 		time.Sleep(time.Minute) // virtual time
-		if n := branchAt(t, hq); !slices.Equal(n.Health.Traffic, reported) || n.SyncStatus.State != api.SyncOffline {
-			t.Errorf("the restarted master has %+v and %+v", n.Health.Traffic, n.SyncStatus)
+		if n := branchAt(t, hq); !slices.Equal(n.Report.Traffic, reported) || n.SyncStatus.State != api.SyncOffline {
+			t.Errorf("the restarted master has %+v and %+v", n.Report.Traffic, n.SyncStatus)
 		}
 		if got := servertest.Start(t, branch.Settings).TrafficDays()[0]; got.Received < reported[0].Received {
 			t.Errorf("the restarted branch has %+v, and had %+v", got, own)
@@ -229,7 +229,7 @@ func syncStateMetric(t *testing.T, n *servertest.Node) (state string) {
 func countStallAlerts(t *testing.T, n *servertest.Node) (count int) {
 	_, err := n.Backend().Read(t.Context(), crm.Consistency{}, func(rd *store.Reader) error {
 		return server.EachRecord(rd, crm.EntityReview, func(rec *crm.Record) {
-			if rec.Value(crm.ReviewCode).Str() == string(monitor.CodeSyncStalled) {
+			if rec.Value(crm.ReviewCode).Str() == string(health.CodeSyncStalled) {
 				count++
 			}
 		})

@@ -84,13 +84,16 @@ var refusalMessages = map[access.Refusal]string{
 	access.RefusalExpired:      "the service account has expired; ask an administrator to extend it",
 	access.RefusalIdle:         "the service account has been idle for too long on this node; ask an administrator to enable it again",
 	access.RefusalWrongAddress: "the service account is not allowed from this IP address; ask an administrator to add the address",
+	access.RefusalMetricsOnly:  "the service account has no role, so it can only read /metrics; use another account",
 	access.RefusalKeyRotated:   "this API key has been rotated; use the service account's new key",
 }
 
 // AuthenticateServiceAccount returns the actor of the service account whose API key has that hash, or ""
 // if there is none. If the account may not be used from addr now, it also returns the reason and an
 // *auth.Error.
-func (s *Service) AuthenticateServiceAccount(ctx context.Context, hash, addr string) (actor string, refusal access.Refusal, err error) {
+func (s *Service) AuthenticateServiceAccount(
+	ctx context.Context, hash, addr string, forMetrics bool,
+) (actor string, refusal access.Refusal, err error) {
 	var c access.ServiceAccount
 	_, err = s.App.Read(ctx, app.Caller{Actor: "sign-in"}, app.Local, func(rd *store.Reader) error {
 		e := rd.Schema().EntityByID(crm.EntityServiceAccount)
@@ -113,7 +116,10 @@ func (s *Service) AuthenticateServiceAccount(ctx context.Context, hash, addr str
 	if s.ServiceAccountUses != nil {
 		lastUsed = s.ServiceAccountUses.LastUsed(c.Actor())
 	}
-	if refusal := c.RefusalReason(now, hash, ip, lastUsed); refusal != "" {
+	if refusal = c.RefusalReason(now, hash, ip, lastUsed); refusal == "" && c.MetricsOnly() && !forMetrics {
+		refusal = access.RefusalMetricsOnly
+	}
+	if refusal != "" {
 		return c.Actor(), refusal, &auth.Error{Code: auth.CodeServiceAccount, Msg: refusalMessages[refusal]}
 	}
 	if s.ServiceAccountUses != nil {

@@ -51,7 +51,7 @@ func (s Service) Discover(ctx context.Context, c *app.Call, in DiscoverInput) (o
 	}
 	var hints map[crm.NodeID]discovery.Hint
 	if s.Hints != nil {
-		hints = s.Hints(fleet, cmp.Or(q.Site, self.Site))
+		hints = s.Hints(ctx, fleet, cmp.Or(q.Site, self.Site))
 	}
 	brand, err := company.ReadBrand(ctx, c.App)
 	if err != nil {

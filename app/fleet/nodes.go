@@ -23,10 +23,12 @@ type Member struct {
 	RTT      time.Duration // smoothed round-trip time from this node
 	LastSeen time.Time     // last contact by any channel other than gossip
 
+	Health       api.Health
+	LagSeconds   *float64
 	Reachability api.Reachability
 	Sync         *api.SyncStatus // ignored for a master
 
-	Status     *api.NodeHealth // its last status report; nil if none was received
+	Status     *api.NodeReport // its last status report; nil if none was received
 	LastReport time.Time       // time of that report
 
 	FrozenReason     string // why the masters reject its edits
@@ -40,7 +42,7 @@ type Service struct {
 	// Members returns the observed state of the other nodes. It may be nil.
 	Members func(ctx context.Context) ([]Member, error)
 	// Hints returns the health and distance of the nodes for a client at a site. It may be nil.
-	Hints func(fleet discovery.Fleet, site string) map[crm.NodeID]discovery.Hint
+	Hints func(ctx context.Context, fleet discovery.Fleet, site string) map[crm.NodeID]discovery.Hint
 	// RemoveMaster removes a master if a healthy quorum remains. It is nil on a replica.
 	RemoveMaster func(ctx context.Context, actor string, n crm.NodeID) error
 	// CA issues extension codes. It is nil on a replica.
@@ -107,18 +109,20 @@ func toAPINode(rec *crm.Record, members []Member, now time.Time) api.Node {
 		Raft:     text(crm.NodeRaftAddr),
 		Protocol: uint16(rec.Value(crm.NodeProtocol).Int()),
 	}
-	n.NodeServices = toAPINodeServices(discovery.NodeOf(rec))
+	node := discovery.NodeOf(rec)
+	n.NodeServices, n.Voter = toAPINodeServices(node), node.Voter && !node.Removed
 	for _, m := range members {
 		if m.Node == n.Node {
 			n.State, n.RTTMillis, n.FrozenReason = m.State, milliseconds(m.RTT), m.FrozenReason
 			n.Since, n.FrozenSince, n.ThawedAt = timeOrNil(m.Since), timeOrNil(m.FrozenSince), timeOrNil(m.ThawPendingSince)
 			n.LastSeenSeconds, n.LastReportSeconds = secondsSince(m.LastSeen, now), secondsSince(m.LastReport, now)
-			n.Health, n.Reachability = m.Status, m.Reachability
+			n.Health, n.LagSeconds, n.Report, n.Reachability = m.Health, m.LagSeconds, m.Status, m.Reachability
 			if n.Role == string(auth.RoleReplica) && n.Status != "removed" {
 				n.SyncStatus = m.Sync
 			}
 		}
 	}
+	n.Health.State = cmp.Or(n.Health.State, api.HealthUnknown)
 	n.Reachability = cmp.Or(n.Reachability, api.ReachabilityUnknown)
 	return n
 }

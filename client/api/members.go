@@ -17,6 +17,7 @@ type Node struct {
 	Sync      string     `json:"sync_address,omitempty"`
 	Raft      string     `json:"raft_address,omitempty"`
 	Protocol  uint16     `json:"protocol,omitempty"`                             // the newest protocol version it supports; omitted until reported
+	Voter     bool       `json:"voter,omitempty"`                                // a master that counts toward the quorum
 	Self      bool       `json:"self,omitempty"`                                 // this is the responding node
 	State     string     `json:"state,omitempty" enum:"alive,suspect,dead,left"` // gossip state
 	RTTMillis float64    `json:"rtt_ms,omitempty"`                               // from the responding node; omitted if not measured
@@ -25,9 +26,11 @@ type Node struct {
 	NodeServices
 
 	Reachability      Reachability `json:"reachability" enum:"reachable,unreachable,unknown"`
-	SyncStatus        *SyncStatus  `json:"sync,omitempty"`                // replicas only; omitted if unknown
-	LastSeenSeconds   *float64     `json:"last_seen_seconds,omitempty"`   // time since the last direct or relayed contact; omitted if there was none
-	Health            *NodeHealth  `json:"health,omitempty"`              // its latest health report
+	SyncStatus        *SyncStatus  `json:"sync,omitempty"`              // replicas only; omitted if unknown
+	LastSeenSeconds   *float64     `json:"last_seen_seconds,omitempty"` // time since the last direct or relayed contact; omitted if there was none
+	Health            Health       `json:"health"`
+	LagSeconds        *float64     `json:"lag_seconds,omitempty"`         // estimated age of its data; omitted if unknown
+	Report            *NodeReport  `json:"report,omitempty"`              // its latest report
 	LastReportSeconds *float64     `json:"last_report_seconds,omitempty"` // age of that report
 	FrozenReason      string       `json:"frozen,omitempty"`              // why the masters refuse its edits; reported by masters only
 	FrozenSince       *time.Time   `json:"frozen_since,omitempty"`

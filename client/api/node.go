@@ -7,10 +7,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// NodeHealth is the status that a node reports to the other nodes. Zero values are omitted.
-type NodeHealth struct {
+// A NodeReport is the status that a node reports to the other nodes. Zero values are omitted.
+type NodeReport struct {
 	Version              string    `json:"version"`                   // version of the binary
-	NotReady             string    `json:"not_ready,omitempty"`       // why the node is not serving
 	DrainBlockers        string    `json:"drain_blockers,omitempty"`  // what is blocking a drain
 	Requests             float64   `json:"request_rate,omitempty"`    // client requests per second, averaged over about 30 seconds
 	IsLeader             bool      `json:"is_leader,omitempty"`       // masters only
@@ -30,9 +29,11 @@ type NodeHealth struct {
 	CertificateExpiresAt time.Time `json:"certificate_expires_at,omitzero"`
 	Clock                time.Time `json:"clock,omitzero"` // the node's own clock, to the second
 
-	Problems    []crm.Code `json:"problems,omitempty"`    // see Status.Problems
-	SecondCopy  bool       `json:"second_copy,omitempty"` // the node is a replica that is set up to keep one
-	SystemClock time.Time  `json:"system_clock,omitzero"` // set if it appears to be wrong; Clock is then an estimate
+	Latency Latency `json:"latency,omitzero"` // of its users' recent requests
+
+	Problems    []NodeProblem `json:"problems,omitempty"`    // see Status.Problems
+	SecondCopy  bool          `json:"second_copy,omitempty"` // the node is a replica that is set up to keep one
+	SystemClock time.Time     `json:"system_clock,omitzero"` // set if it appears to be wrong; Clock is then an estimate
 
 	OfflineUnlock string `json:"offline_unlock,omitempty" enum:"tpm,password,unlock_key,none"` // see [SealedKeys.Method]
 
@@ -141,13 +142,6 @@ type WriteResult struct {
 	Warnings []Warning         `json:"warnings,omitempty"` // warnings about values in the edit that the author should consider removing
 	Record   json.RawMessage   `json:"record,omitempty"`   // for a single-record edit: the record's current state at this node; null if deleted
 	Records  []json.RawMessage `json:"records,omitempty"`  // for a mutation: the current state of each of its records, in order
-}
-
-// Health is the response to a successful liveness or readiness check.
-type Health struct {
-	Status  string `json:"status" enum:"live,ready"`
-	Lease   string `json:"lease,omitempty" enum:"open,expiring,read_only,locked" doc:"State of a replica's offline lease"`
-	Warning string `json:"warning,omitempty" doc:"Set when the lease is about to expire or has expired"`
 }
 
 // A TransferLeaderRequest transfers Raft leadership.

@@ -33,19 +33,16 @@ type Status struct {
 	MailError      string    `json:"mail_error,omitempty"` // why the company's mail server took no email at this node's last attempt, within a day
 	MailErrorSince time.Time `json:"mail_error_since,omitzero"`
 
+	Health   HealthState   `json:"health" enum:"healthy,degraded,unavailable"` // Ready is false if it is unavailable
 	Problems []NodeProblem `json:"problems,omitempty"`
 
 	*MasterStatus
 	*ReplicaStatus
 }
 
-// A NodeProblem is a current condition of a node that someone has to fix. Every user of the node can see it.
-type NodeProblem struct {
-	Code     crm.Code          `json:"code"`
-	Blocking bool              `json:"blocking,omitempty" doc:"Some work is impossible until the problem is fixed"`
-	Message  string            `json:"message" doc:"What is wrong, in English"`
-	Remedy   string            `json:"remedy" doc:"What to do, in English"`
-	Params   map[string]string `json:"params,omitempty" doc:"Values for a translated message; times are in RFC 3339 format"`
+// SetHealth sets the fields that follow from the node's health.
+func (s *Status) SetHealth(h Health) {
+	s.Health, s.Problems, s.Ready, s.NotReady = h.State, h.Problems, h.State != Unavailable, h.NotReady()
 }
 
 // A MasterStatus is the part of Status that only masters report.

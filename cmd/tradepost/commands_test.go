@@ -326,11 +326,11 @@ func TestLookupsEscapeValues(t *testing.T) {
 func TestRaftCommands(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		masters := servertest.NewTrio(t)
-		d, third := targetOf(masters.Nodes[0]), masters.Settings[2].Listen.Raft
-		wantContains(t, mustRun(t, d, "operator", "raft", "list-peers"), third, "voter")
+		d := targetOf(masters.Nodes[0])
+		wantContains(t, mustRun(t, d, "node", "list"), "3 of 3 voters")
 		masters.Nodes[2].Stop()
 		mustRun(t, d, "node", "remove", "node-3", "--yes")
-		if out := mustRun(t, d, "operator", "raft", "list-peers"); strings.Contains(out, third) {
+		if out := mustRun(t, d, "node", "list"); !strings.Contains(out, "of 2 voters") {
 			t.Errorf("the removed master is still listed:\n%s", out)
 		}
 		mustRun(t, d, "operator", "raft", "transfer-leader")

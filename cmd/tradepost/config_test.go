@@ -37,7 +37,7 @@ func TestConfig_Origins(t *testing.T) {
 		"[":                    "line 1",
 	} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))
-		if r := tradepost(t, nil, "", "node", "config", "validate", file); r.code != cli.ExitUsage || !strings.Contains(r.stderr, wantErr) {
+		if r := tradepost(t, nil, "", "node", "config", "show", "--config", file); r.code != cli.ExitUsage || !strings.Contains(r.stderr, wantErr) {
 			t.Errorf("%q: %+v", text, r)
 		}
 	}
@@ -81,7 +81,7 @@ func TestConfig_SchemaMatchesSettings(t *testing.T) {
 	for key, p := range root.Properties {
 		for _, choice := range p.Enum {
 			write(map[string]string{key: choice})
-			mustRun(t, nil, "node", "config", "validate", file)
+			mustRun(t, nil, "node", "config", "show", "--config", file)
 		}
 	}
 }

@@ -24,21 +24,21 @@ func severityOf(findings []preflight.Finding, check string) preflight.Severity {
 	return ""
 }
 
-// runChecks runs preflight or doctor with the given config and returns the findings. It ignores the exit
+// runChecks runs doctor with the given config and returns the findings. It ignores the exit
 // code, which depends on the machine.
-func runChecks(t *testing.T, command, settings string) []preflight.Finding {
+func runChecks(t *testing.T, settings string) []preflight.Finding {
 	t.Helper()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "tradepost.yaml")
 	must(t, os.WriteFile(file, []byte(settings), 0o600))
 	var findings cli.Listing[preflight.Finding]
-	must(t, json.Unmarshal([]byte(tradepost(t, nil, "", append(strings.Fields(command), "--config", file, "--dir", dir, "-o", "json")...).stdout), &findings))
+	must(t, json.Unmarshal([]byte(tradepost(t, nil, "", "doctor", "--config", file, "--dir", dir, "-o", "json").stdout), &findings))
 	return findings.Items
 }
 
-func TestPreflight_UnreadableKey(t *testing.T) {
+func TestDoctor_UnreadableKey(t *testing.T) {
 	t.Parallel()
-	findings := runChecks(t, "node preflight", "listen: {http: '127.0.0.1:0', sync: '127.0.0.1:0', raft: '127.0.0.1:0'}\nweb_cert: gone.crt\nweb_key: gone.key")
+	findings := runChecks(t, "listen: {http: '127.0.0.1:0', sync: '127.0.0.1:0', raft: '127.0.0.1:0'}\nweb_cert: gone.crt\nweb_key: gone.key")
 	if severityOf(findings, "settings") != preflight.Failure {
 		t.Errorf("got findings %+v, want the settings check to fail", findings)
 	}
@@ -48,12 +48,12 @@ func TestPreflight_UnreadableKey(t *testing.T) {
 // name.
 func TestDoctor_ReachesANodeWithACertificate(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"ready": true}`) }))
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"health": "healthy"}`) }))
 	defer server.Close()
 	cert := filepath.Join(t.TempDir(), "web.crt")
 	must(t, os.WriteFile(cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
-	findings := runChecks(t, "doctor", fmt.Sprintf("listen: {http: ':%d'}\nweb_cert: %s\nweb_key: %[2]s", server.Listener.Addr().(*net.TCPAddr).Port, cert))
-	if severityOf(findings, "node") != preflight.Good {
+	findings := runChecks(t, fmt.Sprintf("listen: {http: ':%d'}\nweb_cert: %s\nweb_key: %[2]s", server.Listener.Addr().(*net.TCPAddr).Port, cert))
+	if !strings.Contains(fmt.Sprint(findings), "is healthy") {
 		t.Errorf("got findings %+v, want the node check to pass", findings)
 	}
 }

@@ -195,11 +195,10 @@ func TestEveryListHasJSON(t *testing.T) {
 		"record search":         {"acme"},
 		"role show":             {"interns"},
 		"schema entity show":    {"account"},
-		"node status":           {"1"},
 		"record file list":      {"account", account},
 		"channel email show":    {email.Record.ID},
 	}
-	readCommands := []string{"list", "show", "get", "status", "check", "version", "report", "search", "sessions", "list-peers"}
+	readCommands := []string{"list", "show", "get", "status", "check", "version", "report", "search", "sessions"}
 	count := 0
 	walkCommands(commandTree(), func(cmd *cobra.Command) {
 		path := strings.TrimPrefix(cmd.CommandPath(), "tradepost ")

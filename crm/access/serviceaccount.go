@@ -43,6 +43,7 @@ const (
 	RefusalExpired      Refusal = "ended"
 	RefusalIdle         Refusal = "idle"
 	RefusalWrongAddress Refusal = "address"
+	RefusalMetricsOnly  Refusal = "metrics_only"
 	RefusalKeyRotated   Refusal = "replaced" // the API key was rotated and its grace period has ended
 )
 
@@ -70,6 +71,9 @@ func (sa ServiceAccount) RefusalReason(now time.Time, keyHash string, clientAddr
 	}
 	return ""
 }
+
+// MetricsOnly reports whether the account has no role, so that its key is valid for nothing but /metrics.
+func (sa ServiceAccount) MetricsOnly() bool { return len(sa.Value(crm.ServiceAccountRoles).Set()) == 0 }
 
 // Active reports whether the account is neither disabled nor deleted.
 func (sa ServiceAccount) Active() bool {

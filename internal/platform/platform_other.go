@@ -28,3 +28,5 @@ func SameFileSystem(_, _ string) bool { return false }
 
 // BecomeOwner does nothing.
 func BecomeOwner(string) error { return nil }
+
+func checkWritable(string) error { return errors.ErrUnsupported }

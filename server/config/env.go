@@ -13,12 +13,14 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 )
 
 // Env holds a node's external dependencies. Zero fields select the real clock, network and so on.
 type Env struct {
 	Now          func() time.Time
 	Rand         io.Reader
+	ProbeDisk    func(dir string) platform.Disk
 	Dial         func(ctx context.Context, addr string) (net.Conn, error) // connects to other nodes
 	Listen       func(addr string) (net.Listener, error)                  // accepts connections from other nodes
 	ListenPacket func(addr string) (net.PacketConn, error)                // for gossip; nil means real UDP and TCP
@@ -72,6 +74,9 @@ type Env struct {
 func (e Env) WithDefaults() Env {
 	if e.Now == nil {
 		e.Now = time.Now
+	}
+	if e.ProbeDisk == nil {
+		e.ProbeDisk = platform.ProbeDisk
 	}
 	if e.Rand == nil {
 		e.Rand = rand.Reader

@@ -9,10 +9,10 @@ var Allowlists = map[string]string{
 		"log_level log_format *.every sign_in.idle_timeout sign_in.max_age",
 	"machine/checks.json": "check severity detail remedy",
 	"node/status.json": "role site city cluster version gossip_key as_of backup_at raft.* master tunnel candidates.address " +
-		"sealed_keys.lock_id relay.address code problems.code lease.state lease.warning outbox.oldest sync.* traffic.date diverged_since",
+		"sealed_keys.lock_id relay.address code health problems.code lease.state lease.warning outbox.oldest sync.* traffic.date diverged_since",
 	"node/nodes.json": "id site role status city *_address state since frozen_since thawed version services.* sync.* " +
-		"health.sync.* health.traffic.date health.version health.upstream health.last_error " +
-		"health.oldest_pending health.lease health.offline_unlock health.certificate_expires_at",
+		"health.state health.problems.code report.sync.* report.traffic.date report.version report.upstream report.last_error " +
+		"report.oldest_pending report.lease report.offline_unlock report.certificate_expires_at",
 	"node/raft.json":         "id address suffrage",
 	"node/autopilot.json":    "contact_limit policy.* servers.*",
 	"node/upgrade.json":      "nodes.site nodes.version",

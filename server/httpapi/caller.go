@@ -170,7 +170,8 @@ func (s *Server) authenticateBearer(r *http.Request) (actor string, err error) {
 	if hashErr != nil {
 		return "", err
 	}
-	name, rejection, accountErr := s.cfg.Accounts.AuthenticateServiceAccount(r.Context(), hex.EncodeToString(hash[:]), clientIP(r))
+	forMetrics := r.URL.Path == "/metrics"
+	name, rejection, accountErr := s.cfg.Accounts.AuthenticateServiceAccount(r.Context(), hex.EncodeToString(hash[:]), clientIP(r), forMetrics)
 	if rejection != "" {
 		s.metrics.serviceAccountRejections.WithLabelValues(string(rejection)).Inc()
 	}

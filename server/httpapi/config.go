@@ -63,7 +63,8 @@ type Config struct {
 
 	// Operations on the node and its cluster.
 	Status         func(ctx context.Context) (api.Status, error)
-	Problems       func() []api.NodeProblem // for the sign-in page; may be nil
+	Health         func() api.Health
+	ObserveLatency func(time.Duration) // called for each successful record request or search
 	Outbox         func(ctx context.Context) ([]api.OutboxEntry, error)
 	CheckIntegrity func(ctx context.Context) ([]api.Finding, error)
 	Thaw           func(ctx context.Context, actor string, n crm.NodeID) error // unfreezes a node, so that one of its disks can resume

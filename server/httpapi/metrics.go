@@ -25,7 +25,7 @@ var (
 	codeClasses       = []string{"1xx", "2xx", "3xx", "4xx", "5xx"}
 	rejectionReasons  = []string{
 		string(access.RefusalDisabled), string(access.RefusalExpired), string(access.RefusalIdle),
-		string(access.RefusalWrongAddress), string(access.RefusalKeyRotated),
+		string(access.RefusalWrongAddress), string(access.RefusalKeyRotated), string(access.RefusalMetricsOnly),
 	}
 )
 
@@ -151,4 +151,12 @@ func (r *route) requestKind() string {
 		return "read"
 	}
 	return "write"
+}
+
+// isInteractive reports whether x is a successful record request or search whose duration depends only on this node.
+func isInteractive(x *exchange) bool {
+	rt := x.route
+	isRecordRequest := strings.HasPrefix(rt.path, "/api/v1/{entity}") || strings.HasPrefix(rt.path, "/api/v1/search")
+	waitsForMasters := x.call.Consistency.Level == crm.Leader || strings.Contains(x.r.URL.RawQuery, "wait=committed")
+	return isRecordRequest && x.status/100 == 2 && !rt.has(noDeadline|longPoll) && !waitsForMasters
 }

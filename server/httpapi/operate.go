@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/fleet"
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/upgrade"
@@ -28,6 +29,7 @@ func (s *Server) nodeRoutes() []route {
 		return h.onlyIf(c.Peering != nil, "operate the cluster", "a node of a cluster")
 	}
 	recoveryOnly := func(h handler) handler { return h.onlyIf(c.Recovery != nil, "recover lost data", "a master") }
+	ready := func(context.Context) (api.ProbeResult, error) { return health.Readiness(c.Health()) }
 	gossip := func(context.Context) (api.GossipStatus, error) { return c.Peering.Gossip(), nil }
 	certificates := func(context.Context) ([]api.Certificate, error) { return c.Peering.Certificates() }
 	rotateCertificate := func(x *exchange, _ app.None) error { return c.Peering.RotateCertificate(x.ctx()) }
@@ -36,7 +38,7 @@ func (s *Server) nodeRoutes() []route {
 		onlyIf(c.CheckIntegrity != nil, "check", "`tradepost node check --dir` on its data directory")
 	return withTag("nodes",
 		newRoute("GET /livez", "live", anyone, app.AuditDenials, handleNoInput(live), "Check that the process is running"),
-		newRoute("GET /readyz", "ready", anyone, app.AuditDenials, handleNoInput(s.ready), "Check that the node can serve"),
+		newRoute("GET /readyz", "ready", anyone, app.AuditDenials, handleNoInput(ready), "Check that the node's users can read and save"),
 		newRoute("GET /metrics", "metrics", metricsPermission, app.AuditDenials, metrics, "Get metrics for Prometheus", whileLocked),
 		newRoute("GET /api/v1/status", "get_status", staff, app.AuditDenials, handleNoInput(c.Status), "Get the status of this node", whileLocked),
 		newRoute("POST /api/v1/status/lease/extend", "extend_lease", staff, app.AuditAction,
@@ -101,22 +103,7 @@ func (s *Server) nodeRoutes() []route {
 	)
 }
 
-func live(context.Context) (api.Health, error) { return api.Health{Status: "live"}, nil }
-
-// ready succeeds even if the lease has expired. Otherwise a load balancer would stop sending users to the
-// node, and they could not enter an extension code.
-func (s *Server) ready(context.Context) (api.Health, error) {
-	if err := s.cfg.App.Ready(); err != nil {
-		return api.Health{}, &crm.Error{Code: crm.CodeUnavailable, Op: "ready", Message: err.Error()}
-	}
-	health := api.Health{Status: "ready"}
-	if lease := s.cfg.Fleet.Lease; lease != nil {
-		if l := lease.Status(); l != nil {
-			health.Lease, health.Warning = l.State, l.Warning
-		}
-	}
-	return health, nil
-}
+func live(context.Context) (api.ProbeResult, error) { return api.ProbeResult{Status: "live"}, nil }
 
 func (s *Server) outbox(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.OutboxEntry], err error) {
 	entries, err := s.cfg.Outbox(ctx)
@@ -147,7 +134,7 @@ func (s *Server) masterRoutes() []route {
 	transfer := func(x *exchange, in api.TransferLeaderRequest) error { return p.TransferLeadership(x.ctx(), in.To) }
 	promote := func(ctx context.Context, actor string, n crm.NodeID) error { return m.Promote(ctx, actor, n) }
 	demote := func(ctx context.Context, actor string, n crm.NodeID) error { return m.Demote(ctx, actor, n) }
-	health := func(ctx context.Context) (api.AutopilotState, error) { return m.Health(ctx) }
+	autopilot := func(ctx context.Context) (api.AutopilotState, error) { return m.Health(ctx) }
 	policy := func(context.Context) (api.AutopilotPolicy, error) { return m.Policy() }
 	upgradeStatus := func(ctx context.Context) (upgrade.Status, error) { return m.UpgradeStatus(ctx) }
 	holdUpgrade := func(context.Context) error { return m.Hold(true) }
@@ -166,7 +153,7 @@ func (s *Server) masterRoutes() []route {
 		newRoute("POST /api/v1/nodes/{node}/demote", "demote_node", admins, app.AuditAction,
 			masterOnly(nodeCommand(demote)), "Make a master a non-voter, if a healthy majority remains", operatesMasters),
 		newRoute("GET /api/v1/raft/autopilot/state", "get_autopilot_state", admins, app.AuditRead,
-			masterOnly(handleNoInput(health)), "Get the health and the failure tolerance of the masters"),
+			masterOnly(handleNoInput(autopilot)), "Get the health and the failure tolerance of the masters"),
 		newRoute("GET /api/v1/raft/autopilot", "get_autopilot_policy", admins, app.AuditRead,
 			masterOnly(handleNoInput(policy)), "Get the autopilot policy"),
 		newRoute("PATCH /api/v1/raft/autopilot", "update_autopilot_policy", admins, app.AuditAction,
@@ -198,11 +185,11 @@ func (s *Server) masterRoutes() []route {
 // updateAutopilotPolicy changes the autopilot policy. Settings that the request omits keep the leader's
 // values.
 func (s *Server) updateAutopilotPolicy(ctx context.Context, _ *app.Call, in api.AutopilotChange) (api.AutopilotPolicy, error) {
-	health, err := s.cfg.Masters.Health(ctx)
+	state, err := s.cfg.Masters.Health(ctx)
 	if err != nil {
 		return api.AutopilotPolicy{}, err
 	}
-	p := in.Apply(health.Policy)
+	p := in.Apply(state.Policy)
 	return p, s.cfg.Masters.SetPolicy(ctx, p)
 }
 

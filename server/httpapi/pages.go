@@ -128,9 +128,7 @@ func (s *Server) templateHandler(name string) pageFunc {
 			Logo:      template.URL(brand.Logo),        // ReadBrand returns only PNG and JPEG data
 			Mail:      s.hasMail(x.ctx(), mail.PasswordReset),
 		}
-		if s.cfg.Problems != nil {
-			data.Problems = s.cfg.Problems()
-		}
+		data.Problems = s.cfg.Health().Problems
 		if setup := s.cfg.Accounts.Setup; setup != nil {
 			var err error
 			if data.NeedsSetup, err = setup.Needed(x.ctx(), app.Local); err != nil {

@@ -189,6 +189,9 @@ func (s *Server) withMiddleware(rt *route) http.Handler {
 			s.metrics.inFlight.Dec()
 			took := s.now().Sub(start)
 			stats.observe(x, took, s.endSpan(x, took))
+			if isInteractive(x) {
+				s.cfg.ObserveLatency(took)
+			}
 		}()
 		defer x.finish()
 		defer func() {

@@ -57,6 +57,9 @@ func (v *Serving) ApplyNodeRecord(self discovery.Node) {
 	}
 }
 
+// Drained reports whether the node is drained.
+func (v *Serving) Drained() bool { return v.self.Load().Drain.Issued() }
+
 // SetRestarting sets whether clients are rejected because the process is about to exit.
 func (v *Serving) SetRestarting(restarting bool) { v.restarting.Store(restarting) }
 

@@ -31,6 +31,8 @@ type Master struct {
 // An observedReplica is what a master concludes from its own sessions with a replica.
 type observedReplica struct {
 	site        string
+	frozen      bool
+	rtt         time.Duration
 	session     time.Time // start of the last observed session
 	recordsLeft int       // as that session last counted them
 	sample      syncstate.Sample
@@ -42,7 +44,9 @@ type observedReplica struct {
 func (r *observedReplica) observe(m master.Member, now time.Time) {
 	s := &r.sample
 	s.At, s.Connected = now, m.Session
+	r.frozen, r.rtt = m.Frozen != "", 0
 	if m.Session {
+		r.rtt = m.RTT
 		switch left := int64(m.RecordsLeft); {
 		case m.Cursor != s.Cursor || s.Records.Left == 0 || m.LagRevs == 0:
 			s.Records.Left = left
@@ -111,6 +115,8 @@ func (m *Master) observe(ctx context.Context) error {
 type Observation struct {
 	Site   string
 	Status api.SyncStatus
+	Frozen bool
+	RTT    time.Duration // 0 without a session at this master
 }
 
 // Observed returns a copy of the last observations. It returns none if m is nil, as at a replica.
@@ -122,7 +128,7 @@ func (m *Master) Observed() map[crm.NodeID]Observation {
 	defer m.mu.Unlock()
 	out := map[crm.NodeID]Observation{}
 	for id, r := range m.replicas {
-		out[id] = Observation{r.site, r.status}
+		out[id] = Observation{r.site, r.status, r.frozen, r.rtt}
 	}
 	return out
 }

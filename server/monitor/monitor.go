@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -30,9 +31,6 @@ const (
 	stallAlertInterval = 24 * time.Hour
 )
 
-// CodeSyncStalled is the code of the alert about a replica that connects but makes no progress.
-const CodeSyncStalled crm.Code = "sync_stalled"
-
 // A stallAlert decides when a stall of one node raises an alert.
 type stallAlert struct{ stalledSince, raisedAt time.Time }
 
@@ -52,6 +50,6 @@ func (a *stallAlert) due(stalled bool, now time.Time) bool {
 func raiseStallAlert(c Config, node crm.NodeID, site string, queues []string) {
 	what := strings.Join(queues, " and ")
 	c.Logger.Warn("sync is stalled", "peer", node, "peer_site", site, "stalled", what)
-	c.RaiseAlert(CodeSyncStalled, fmt.Sprintf(
+	c.RaiseAlert(health.CodeSyncStalled, fmt.Sprintf(
 		"sync of node %d at %s stalled: it connects, but its %s make no progress. Run `tradepost status` on that node", node, site, what))
 }

@@ -31,7 +31,7 @@ type Report struct {
 	Node      crm.NodeID     `json:"node"`
 	AtMillis  int64          `json:"at,omitzero"` // Unix milliseconds by the reporting node's clock; orders its reports
 	AgeMillis int64          `json:"age"`         // milliseconds since the report was created, as estimated by the node that forwards it
-	Health    api.NodeHealth `json:"health,omitzero"`
+	Health    api.NodeReport `json:"health,omitzero"`
 
 	ReportedAt     time.Time `json:"-"` // when the report was created, by this node's clock
 	fromDownstream bool      // received from a downstream node, directly or through a relay
@@ -138,7 +138,7 @@ func (c *ReportCache) UpToDateRev(node crm.NodeID, since time.Time) crm.Rev {
 }
 
 // Health returns a node's last report, which is zero if there is none.
-func (c *ReportCache) Health(node crm.NodeID) api.NodeHealth {
+func (c *ReportCache) Health(node crm.NodeID) api.NodeReport {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.byNode[node].Health
@@ -178,36 +178,15 @@ func (c *ReportCache) restore(list []savedReport) {
 func (c *ReportCache) MasterInterval() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.minInterval()
-}
-
-// DownstreamStates returns a text that changes with the sync state of any downstream node.
-func (c *ReportCache) DownstreamStates(now time.Time) string {
-	var b []byte
-	for _, report := range c.List(now, true) {
-		b = fmt.Appendln(b, report.Node, report.Health.Sync.State)
-	}
-	return string(b)
-}
-
-// minInterval returns the interval between a master's reports. The caller must hold mu.
-func (c *ReportCache) minInterval() time.Duration {
 	return BaseReportInterval + time.Duration(len(c.latest))*reportIntervalPerNode
 }
 
-// Overdue returns the nodes that have missed three reports. isReplica says whether this node is a replica,
-// which learns of a master's reports only at its own interval.
-func (c *ReportCache) Overdue(now time.Time, isReplica bool) (out []crm.NodeID) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for id, at := range c.latest {
-		interval := c.minInterval()
-		if h := c.byNode[id].Health; isReplica || h.Upstream != "" || h.LastError != "" {
-			interval = MaxReportInterval
-		}
-		if now.Sub(at) > 3*interval {
-			out = append(out, id)
-		}
+// DownstreamStates returns a text that changes with the sync state, the problems or the latency of a downstream node.
+func (c *ReportCache) DownstreamStates(now time.Time) string {
+	var b []byte
+	for _, report := range c.List(now, true) {
+		r := report.Health
+		b = fmt.Appendln(b, report.Node, r.Sync.State, api.Health{Problems: r.Problems}.Codes(), LatencyClass(r.Latency))
 	}
-	return out
+	return string(b)
 }

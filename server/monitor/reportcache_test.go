@@ -87,7 +87,7 @@ func testFleetForgedReports(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	var cache ReportCache
 	cache.Merge([]Report{{Node: 4, AtMillis: math.MaxInt64}}, 5, 1, true, now)
-	genuine := Report{Node: 4, AtMillis: now.Add(time.Second).UnixMilli(), Health: api.NodeHealth{Version: "true"}}
+	genuine := Report{Node: 4, AtMillis: now.Add(time.Second).UnixMilli(), Health: api.NodeReport{Version: "true"}}
 	cache.Merge([]Report{genuine}, 6, 1, true, now.Add(2*time.Second))
 	if got := cache.List(now, false); got[0].Health.Version != "true" {
 		t.Error("a report with a future timestamp blocked a later genuine report")
@@ -104,7 +104,7 @@ func TestFleet_BytesOfAges(t *testing.T) {
 	var cache ReportCache
 	for id := range crm.NodeID(nodes) {
 		age := rng.Int64N(MaxReportInterval.Milliseconds())
-		health := api.NodeHealth{Connected: true, DiskUsed: rng.Int64N(1e9)}
+		health := api.NodeReport{Connected: true, DiskUsed: rng.Int64N(1e9)}
 		report := Report{Node: id + 2, AtMillis: now.UnixMilli() - age, AgeMillis: age, Health: health}
 		cache.Merge([]Report{report}, id+2, 1, true, now)
 	}

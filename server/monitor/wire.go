@@ -7,8 +7,10 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/gzippool"
 )
@@ -18,7 +20,9 @@ const (
 	maxExchangeSize = 8 << 20
 	// maxReportSize is the maximum size of one report, in bytes of JSON. Larger reports are dropped to keep
 	// forwarded messages small.
-	maxReportSize = 6 << 10
+	maxReportSize = 10 << 10
+	// maxProblems limits the metric series that one report can create.
+	maxProblems = 16
 )
 
 // WriteReports writes list as a gzipped JSON array.
@@ -53,9 +57,17 @@ func ReadReports(c io.Reader, known map[crm.NodeID]bool) ([]Report, error) {
 			return nil, err
 		}
 		if known[report.Node] {
+			report.Health.Problems = validProblems(report.Health.Problems)
 			latest[report.Node] = report
 		}
 	}
 	_, err = d.Token()
 	return slices.Collect(maps.Values(latest)), err
+}
+
+var codePattern = regexp.MustCompile(`^[a-z0-9_/]{1,40}$`)
+
+func validProblems(list []api.NodeProblem) []api.NodeProblem {
+	list = slices.DeleteFunc(list, func(p api.NodeProblem) bool { return !codePattern.MatchString(string(p.Code)) })
+	return list[:min(len(list), maxProblems)]
 }

@@ -77,23 +77,6 @@ func mountType(dir string) (kind string) {
 	return kind
 }
 
-func checkDiskSpace(dir string) Finding {
-	const check, gib = "disk space", 1 << 30
-	var s unix.Statfs_t
-	if err := unix.Statfs(dir, &s); err != nil {
-		return Finding{check, Failure, err.Error(), "Specify a directory on this machine."}
-	}
-	freeBytes, freeFraction := float64(s.Bavail)*float64(s.Bsize), float64(s.Bavail)/float64(max(1, s.Blocks))
-	detail := fmt.Sprintf("%.1f GiB free, %.0f %%", freeBytes/gib, 100*freeFraction)
-	switch {
-	case freeBytes < gib:
-		return Finding{check, Failure, detail, "A node rejects edits when its disk is full. Free up space, or use a larger disk."}
-	case freeFraction < 0.1:
-		return Finding{check, Warning, detail, "Free up space soon: a node rejects edits when its disk is full."}
-	}
-	return goodFinding(check, "%s", detail)
-}
-
 // checkClock asks the kernel whether the system clock is synchronized (adjtimex(2)).
 func checkClock() Finding {
 	const check = "clock"

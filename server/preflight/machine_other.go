@@ -8,7 +8,6 @@ import "net"
 func skipped(check string) Finding { return goodFinding(check, "skipped: available only on Linux") }
 
 func checkFileSystem(string) Finding { return skipped("file system") }
-func checkDiskSpace(string) Finding  { return skipped("disk space") }
 func checkClock() Finding            { return skipped("clock") }
 func checkOpenFileLimit() Finding    { return skipped("open files") }
 func checkMemory() Finding           { return skipped("memory") }

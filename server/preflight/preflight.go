@@ -17,8 +17,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/peer"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/internal/tunnel"
 )
 
@@ -63,6 +66,23 @@ func WorstSeverity(list []Finding) Severity {
 		}
 	}
 	return worst
+}
+
+// FindingOf presents a problem of a node. It is a failure if the problem blocks some work.
+func FindingOf(p api.NodeProblem) Finding {
+	if p.Blocking {
+		return Finding{string(p.Code), Failure, p.Message, p.Remedy}
+	}
+	return Finding{string(p.Code), Warning, p.Message, p.Remedy}
+}
+
+func checkDiskSpace(dir string) Finding {
+	disk := platform.ProbeDisk(dir)
+	f := goodFinding("disk space", "%.1f GiB free, %d %%", float64(disk.Free)/(1<<30), 100*disk.Free/max(1, disk.Total))
+	for _, p := range health.DiskProblems(disk) {
+		f.Severity, f.Detail, f.Remedy = FindingOf(p).Severity, f.Detail+": "+p.Message, p.Remedy
+	}
+	return f
 }
 
 func goodFinding(check, format string, args ...any) Finding {

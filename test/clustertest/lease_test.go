@@ -126,8 +126,8 @@ func (o *outage) issueCode(days int) string {
 // than the branch's own count.
 func (o *outage) wantLease(state, warning string) {
 	o.t.Helper()
-	o.request("GET", "/readyz", nil, 200, `"lease":"`+state+`"`)
-	o.request("GET", "/readyz", nil, 200, warning)
+	o.request("GET", "/api/v1/status", nil, 200, `"state":"`+state+`"`)
+	o.request("GET", "/api/v1/status", nil, 200, warning)
 	hq := o.admin("hq")
 	r, err := http.NewRequestWithContext(o.ctx, "GET", hq.BaseURL+"/metrics", nil)
 	o.must(err)
@@ -253,7 +253,7 @@ func TestOffline_ExtensionCode(t *testing.T) {
 
 		o.skipTo(69 * day)
 		o.request("GET", "/api/v1/account/"+o.created[0], nil, 503, "lease_locked")
-		o.request("GET", "/readyz", nil, 200, "the branch is locked")
+		o.request("GET", "/readyz", nil, 503, "the branch is locked")
 		code = o.issueCode(2)
 		o.enterCode(code, 200, "")
 		o.edit()

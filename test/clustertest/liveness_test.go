@@ -67,7 +67,7 @@ func (s fixture) wantUnreachable(faultAt time.Time, observers []string, silent .
 			if early := *n.LastSeenSeconds - time.Since(faultAt).Seconds(); early < -1 || early > 22 {
 				s.t.Errorf("%s last saw %s %.1f s before the fault, want 0 to 22 s", observer, name, early)
 			}
-			if n.Health != nil && n.Health.IsLeader {
+			if n.Report != nil && n.Report.IsLeader {
 				s.t.Errorf("%s reports the unreachable %s as the leader", observer, name)
 			}
 		}

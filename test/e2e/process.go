@@ -14,7 +14,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/test/testport"
 )
@@ -176,7 +179,13 @@ func (p *Process) AwaitReady(ctx context.Context) error {
 			cancel()
 			return false, fmt.Errorf("the process exited: %w; its log is %s", p.exitErr, p.log.Name())
 		}
-		err := c.Diagnostics().Ready(ctx)
-		return err == nil, err
+		var s api.Status // some tests start a node that stays unavailable, such as a drained one
+		if err := c.Diagnostics().Status(ctx, &s); err != nil {
+			return false, err
+		}
+		if h := health.Of(s.Problems...); h.Has(health.CodeStarting) || h.Has(crm.CodeNoLeader) || h.Has(crm.CodeRemoved) {
+			return false, errors.New(s.NotReady)
+		}
+		return true, nil
 	})
 }

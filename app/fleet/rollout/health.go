@@ -5,19 +5,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
-const (
-	// minCertValidity is the minimum remaining lifetime of a node's certificate. Nodes renew months ahead, so
-	// less than this means that renewal is failing.
-	minCertValidity = 7 * 24 * time.Hour
-	// maxClockSkew is the maximum difference between a node's clock and this master's. The transit time of a
-	// status report counts as skew.
-	maxClockSkew = time.Minute
-)
+// maxClockSkew is the maximum difference between a node's clock and this master's. The transit time of a
+// status report counts as skew.
+const maxClockSkew = time.Minute
 
 // nodeProblem returns why the site's node must not be assigned work, or "" if it is healthy.
 func (ev stepEval) nodeProblem(site string) string {
@@ -27,27 +23,23 @@ func (ev stepEval) nodeProblem(site string) string {
 		return fmt.Sprintf("the node at %s was removed during the rollout: roll back, or abort and plan again", site)
 	case !reachable, ev.health.Masters[n] == RaftPeer{IsVoter: true, Healthy: false}:
 		return fmt.Sprintf("node %d at %s is unreachable or down", n, site)
-	case status.DiskFree < minDiskFree:
-		return fmt.Sprintf("the disk of node %d at %s is full: it needs %d MiB free", n, site, minDiskFree>>20)
 	case status.DigestMismatch:
 		return fmt.Sprintf("the digests of node %d at %s differ from the masters': see `tradepost node status %[1]d`", n, site)
 	}
-	return ev.clockOrCertProblem(site)
+	return ev.reportedProblem(site)
 }
 
-// clockOrCertProblem describes a known problem with the clock or certificate of the site's node, or
-// returns "".
-func (ev stepEval) clockOrCertProblem(site string) string {
+// reportedProblem describes a problem in the last report of the site's node, or returns "".
+func (ev stepEval) reportedProblem(site string) string {
 	n := ev.nodes[site].Node
-	switch status := ev.health.NodeStatus[n]; {
-	case !status.Clock.IsZero() && status.Clock.Sub(status.ReceivedAt).Abs() > maxClockSkew:
+	status := ev.health.NodeStatus[n]
+	if p := health.RolloutBlocker(status.Health); p != nil {
+		return fmt.Sprintf("node %d at %s: %s", n, site, p)
+	}
+	if !status.Clock.IsZero() && status.Clock.Sub(status.ReceivedAt).Abs() > maxClockSkew {
 		return fmt.Sprintf(
 			"the clock of node %d at %s differs from the masters' by more than %.0f s: synchronize the clocks with NTP",
 			n, site, maxClockSkew.Seconds())
-	case !status.CertificateExpiry.IsZero() && status.CertificateExpiry.Sub(status.ReceivedAt) < minCertValidity:
-		return fmt.Sprintf(
-			"the certificate of node %d at %s expires on %s: run `tradepost operator cert rotate` on that node",
-			n, site, status.CertificateExpiry.UTC().Format(time.DateOnly))
 	}
 	return ""
 }
@@ -62,7 +54,7 @@ func (ev stepEval) destinationProblem(roles ...discovery.Role) string {
 				return problem
 			case n.URL == "":
 				return fmt.Sprintf("clients cannot be sent to %s: start it with --url and, for a branch, run `tradepost node approve %d`", site, n.Node)
-			case !n.Serves(role) || !ev.health.NodeStatus[n.Node].Ready:
+			case !n.Serves(role) || !ev.health.NodeStatus[n.Node].hasStarted():
 				return fmt.Sprintf("%s does not serve %s: see `tradepost node status %d`", site, role, n.Node)
 			}
 		}
@@ -97,7 +89,7 @@ func (ev stepEval) voterProblem() string {
 		if peer := ev.health.Masters[n.Node]; peer.IsVoter && !peer.Healthy {
 			return fmt.Sprintf("master %d at %s is down or behind: see `tradepost operator autopilot state`", n.Node, site)
 		}
-		if problem := ev.clockOrCertProblem(site); problem != "" {
+		if problem := ev.reportedProblem(site); problem != "" {
 			return problem
 		}
 	}

@@ -8,12 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/fleet/planner"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 )
 
 // testSpec removes the Madrid branch, adds one in Tokyo, and moves the Paris master to Frankfurt.
@@ -43,7 +45,7 @@ func (s fixture) join(site, city string, master bool) {
 	n := crm.NodeID(len(s.fleet.Nodes) + 1)
 	s.fleet.Nodes = append(s.fleet.Nodes, discovery.Node{Node: n, Site: site, City: city, Master: master, Voter: site == "hq", URL: "https://" + site,
 		Services: map[discovery.Role]discovery.Service{discovery.Application: {State: discovery.On}, discovery.Platform: {State: discovery.On}}})
-	if s.NodeStatus[n] = (NodeStatus{Ready: true, DiskFree: 1 << 30, VerifiedRev: 9}); master {
+	if s.NodeStatus[n] = (NodeStatus{VerifiedRev: 9}); master {
 		s.Masters[n] = RaftPeer{site == "hq", true}
 	}
 }
@@ -140,13 +142,16 @@ func TestCheckApplicable(t *testing.T) {
 }
 
 func TestNext_ChangesNothingWhileUnsafe(t *testing.T) {
-	fillDisk := func(s fixture) { s.NodeStatus[5] = NodeStatus{Ready: true, DiskFree: 1 << 20} }
+	fillDisk := func(s fixture) {
+		s.NodeStatus[5] = NodeStatus{Health: health.OfSelf(health.Self{Disk: platform.Disk{Free: 1 << 20, Total: 1 << 40}})}
+	}
 	acknowledgeDrain := func(s fixture) { s.fleet.Nodes[3].Drain = discovery.Command{Rev: 3, Acknowledged: true} }
 	failMaster := func(s fixture) { s.Masters[2] = RaftPeer{IsVoter: true} }
 	now := time.Unix(1800000000, 0)
 	withClockAndCert := func(n crm.NodeID, skew, certValidity time.Duration) func(fixture) {
 		return func(s fixture) {
-			s.NodeStatus[n] = NodeStatus{Ready: true, DiskFree: 1 << 30, ReceivedAt: now, Clock: now.Add(skew), CertificateExpiry: now.Add(certValidity)}
+			s.NodeStatus[n] = NodeStatus{ReceivedAt: now, Clock: now.Add(skew),
+				Health: health.OfSelf(health.Self{Now: now, CertExpiry: now.Add(certValidity)})}
 		}
 	}
 	for _, c := range []struct {
@@ -154,15 +159,15 @@ func TestNext_ChangesNothingWhileUnsafe(t *testing.T) {
 		fault func(fixture)
 		want  string
 	}{
-		{"warm Tokyo (hk jp)", fillDisk, "paused: the disk of node 5 at Tokyo is full"},
+		{"warm Tokyo (hk jp)", fillDisk, "paused: node 5 at Tokyo: the disk is full"},
 		{"warm Tokyo (hk jp)", withClockAndCert(5, time.Hour, 999*time.Hour), "paused: the clock of node 5 at Tokyo"},
 		{"shift 10% of platform", withClockAndCert(5, -time.Hour, 999*time.Hour), "paused: the clock of node 5 at Tokyo"},
-		{"shift 10% of platform", withClockAndCert(5, time.Second, time.Hour), "paused: the certificate of node 5 at Tokyo expires on 2027-01-15"},
-		{"demote Paris", withClockAndCert(2, 0, time.Hour), "paused: the certificate of node 2 at London"},
+		{"shift 10% of platform", withClockAndCert(5, time.Second, time.Hour), "paused: node 5 at Tokyo: the node certificate expires on 2027-01-15"},
+		{"demote Paris", withClockAndCert(2, 0, time.Hour), "paused: node 2 at London: the node certificate"},
 		{"verify Tokyo", func(s fixture) { s.sites["tokyo"] = siteRecord{rev: 10} }, "running: waiting for Tokyo to load"},
-		{"verify Frankfurt", func(s fixture) { s.NodeStatus[6] = NodeStatus{DiskFree: 1 << 30, DigestMismatch: true} }, "paused: the digests of node 6"},
+		{"verify Frankfurt", func(s fixture) { s.NodeStatus[6] = NodeStatus{DigestMismatch: true} }, "paused: the digests of node 6"},
 		{"promote Frankfurt", failMaster, "paused: master 2 at London is down"},
-		{"shift 50% of platform", fillDisk, "paused: the disk of node 5"},
+		{"shift 50% of platform", fillDisk, "paused: node 5 at Tokyo: the disk"},
 		{"shift 10% of platform", func(s fixture) { s.fleet.Nodes[4].URL = "" }, "paused: clients cannot be sent to Tokyo"},
 		{"stop platform at Madrid", func(s fixture) { delete(s.NodeStatus, 5) }, "paused: node 5 at Tokyo is unreachable"},
 		{"promote Frankfurt", func(s fixture) { s.fleet.Nodes[5].Master = false }, "paused: node 6 at Frankfurt is a replica"},

@@ -7,13 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
-
-// minDiskFree is the free disk space, in bytes, that a node needs before it is given work.
-const minDiskFree = 64 << 20
 
 // Health is the runtime state of the nodes, which their records do not contain.
 type Health struct {
@@ -27,15 +26,17 @@ type RaftPeer struct{ IsVoter, Healthy bool }
 
 // NodeStatus is a node's self-reported status.
 type NodeStatus struct {
-	Ready          bool
-	DiskFree       int64   // bytes
+	Health         api.Health
 	VerifiedRev    crm.Rev // revision at which its digests last matched the masters'
 	DigestMismatch bool    // its digests do not match
 	UnsentEdits    int     // edits in its outbox, and files that it has yet to upload
 
-	CertificateExpiry time.Time // zero if unknown
-	Clock             time.Time // the node's clock when it sent the report; zero if unknown
-	ReceivedAt        time.Time // this master's clock when the report arrived
+	Clock      time.Time // the node's clock when it sent the report; zero if unknown
+	ReceivedAt time.Time // this master's clock when the report arrived
+}
+
+func (s NodeStatus) hasStarted() bool {
+	return !s.Health.Has(health.CodeStarting) && !s.Health.Has(crm.CodeNoLeader)
 }
 
 // A stepResult says what a step needs next. The zero value means that the step is done.
@@ -179,7 +180,7 @@ func (ev stepEval) verify() stepResult {
 	result := stepResult{}
 	if problem := ev.nodeProblem(ev.step.Site); problem != "" {
 		result = pause("%s", problem)
-	} else if status := ev.health.NodeStatus[ev.node.Node]; !status.Ready || status.VerifiedRev < ev.sites[ev.node.Site].rev {
+	} else if status := ev.health.NodeStatus[ev.node.Node]; !status.hasStarted() || status.VerifiedRev < ev.sites[ev.node.Site].rev {
 		result = wait("waiting for %s to load its records and verify their digests", ev.step.Site)
 		result.compareHashes = ev.node.Master
 	}

@@ -79,7 +79,7 @@ mkdir join
 for i in 1 2; do in_pod crm-0 node add hq --role master >join/crm-$i; done
 kubectl create secret generic crm-join --from-file join
 for i in 1 2; do start_pod crm $i 10.9.0.1$i; done
-three_vote() { [ "$(in_pod crm-0 operator raft list-peers | grep -cw voter)" = 3 ]; }
+three_vote() { in_pod crm-0 node list | grep -q "3 of 3 voters"; }
 await three_vote
 
 echo "== an edit on a replica reaches the masters"

@@ -5,9 +5,6 @@ import type { Api } from "./types";
 // A FleetNode is a cluster node as seen by the node that serves this page.
 export type FleetNode = Api["Node"];
 
-// NodeHealth is a node's self-reported health. Omitted values are zero or empty.
-export type NodeHealth = Api["NodeHealth"];
-
 // timeoutMs ends a request whose packets are dropped, which would leave the previous answer on screen.
 const timeoutMs = 10_000;
 

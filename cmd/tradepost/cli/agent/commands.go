@@ -20,7 +20,7 @@ func DevCommand(c *cli.Env) *cobra.Command { return devCommand(c) }
 // key is the name of the parent command.
 func Nested(c *cli.Env) map[string][]*cobra.Command {
 	return map[string][]*cobra.Command{
-		"node":     {checkCommand(c), configCommand(c), preflightCommand(c), encryptionCommand(c)},
+		"node":     {checkCommand(c), configCommand(c), encryptionCommand(c)},
 		"operator": {debugCommand(c)},
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -16,38 +15,7 @@ import (
 )
 
 func configCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "config", Short: "Manage node configuration"}, configValidate(c), configShow(c), configSchema(c))
-}
-
-func configValidate(c *cli.Env) *cobra.Command {
-	var sf settingsFlags
-	cmd := &cobra.Command{
-		Use:   "validate [FILE]",
-		Short: "Validate the configuration without starting a node",
-		Long: `Validate the local node's configuration as "tradepost serve" would, with FILE as --config.
-An error names the invalid key and the line or variable that set it.`,
-		Example: `  sudo tradepost node config validate`,
-		Args:    cli.WantArgs("[FILE]"),
-	}
-	sf.registerConfigAndDir(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 1 {
-			sf.config = args[0]
-		}
-		s, err := loadSettings(c, &sf, cmd.Flags())
-		if err != nil {
-			return err
-		}
-		if err := s.CheckStart(); err != nil {
-			c.Note("The node would not start on this machine: %v", err)
-		}
-		files := s.SourceFiles()
-		if len(files) == 0 {
-			c.Note("There is no configuration file; validated only the environment variables.")
-		}
-		return cli.PrintDone(c, "valid", strings.Join(files, ", "))
-	}
-	return cmd
+	return cli.CommandGroup(&cobra.Command{Use: "config", Short: "Manage node configuration"}, configShow(c), configSchema(c))
 }
 
 // A SettingOutput is a setting, its value and the origin of that value.

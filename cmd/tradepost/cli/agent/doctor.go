@@ -3,12 +3,13 @@ package agent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/cluster"
@@ -18,51 +19,6 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/preflight"
 )
-
-func preflightCommand(c *cli.Env) *cobra.Command {
-	var sf settingsFlags
-	var detailed bool
-	cmd := &cobra.Command{
-		Use:   "preflight",
-		Short: "Run preflight checks before starting a node",
-		Long: `Check that this machine can run a node: disk speed and free space, clock, resource
-limits, ports, certificates and connectivity to the masters. Pass the flags or config
-file that the node will use. The command makes no changes. The exit code is 1 if a check
-fails.`,
-		Example: `  tradepost node preflight --dir /var/lib/tradepost --http 127.0.0.1:8400
-  tradepost node preflight`,
-		Args: cli.WantArgs(),
-	}
-	sf.register(cmd)
-	role := cmd.Flags().String("role", "", "node role: master or replica, which needs fewer ports (default: the role of the node in --dir, or master)")
-	cli.CompleteFlagChoices(cmd, "role", "master", "replica")
-	cli.AddDetailedExitCodeFlag(cmd, &detailed, "there are warnings")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		s, err := loadSettings(c, &sf, cmd.Flags())
-		if err != nil {
-			return err
-		}
-		if !slices.Contains([]string{"", "master", "replica"}, *role) {
-			return cli.UsageError("--role", "invalid role %q: must be master or replica", *role)
-		}
-		if id, err := datadir.ReadIdentity(s.Dir); err == nil && *role == "" {
-			*role = string(id.Role)
-		}
-		m := preflightMachine(c, s)
-		m.Listen, m.ListenUDP = listenAddresses(s, *role != "replica")
-		findings := m.Check(cmd.Context())
-		if err := s.CheckStart(); err != nil {
-			findings = append(findings, preflight.Finding{
-				Check:    "settings",
-				Severity: preflight.Failure,
-				Detail:   err.Error(),
-				Remedy:   "Fix the setting, or make its file readable by the user that runs the node.",
-			})
-		}
-		return cluster.ReportFindings(c, findings, detailed, checksFailedMessage)
-	}
-	return cmd
-}
 
 const checksFailedMessage = "node checks failed"
 
@@ -101,13 +57,14 @@ func doctorCommand(c *cli.Env) *cobra.Command {
 	var detailed bool
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Diagnose problems with the node on this machine",
-		Long: `Run the preflight checks, check the node's status and, on a master, check the health of
-the other masters. Each finding includes a suggested fix.
+		Short: "Check this machine and its node, running or not",
+		Long: `Check the configuration, disk, clock, resource limits, certificates and links to the
+masters. If the node is running, also show its health and, at a master, the problems of
+the other nodes. Otherwise check that its ports are free. Each finding includes a fix.
 
-The address and token default to those in the node's configuration. The exit code is 1
-if the node is not working or is about to fail.`,
-		Example: `  tradepost doctor --dir /var/lib/tradepost`,
+The command changes nothing, and also works before "tradepost init" or "tradepost join".
+The exit code is 1 if a check fails.`,
+		Example: `  sudo tradepost doctor`,
 		Args:    cli.WantArgs(),
 	}
 	sf.registerConfigAndDir(cmd)
@@ -117,41 +74,71 @@ if the node is not working or is about to fail.`,
 		if err != nil {
 			return err
 		}
-		api, err := c.LocalClient(s)
-		if err != nil {
-			return err
-		}
 		m := preflightMachine(c, s)
-		if nodes, err := api.Nodes().List(cmd.Context()); err == nil { // if the request fails, keep the master addresses that were saved when the node joined
-			m.Peers = nil
-			for _, n := range nodes {
-				if n.Role == "master" && n.Status != "removed" && !n.Self {
-					m.Peers = append(m.Peers, n.Sync)
-				}
+		findings, err := runningFindings(cmd.Context(), c, s, &m)
+		if err != nil {
+			_, hasAddr := c.LookupEnv("TRADEPOST_ADDR")
+			finding := noStatusFinding(s, err, hasAddr || cmd.Flags().Changed("addr"))
+			if finding.Severity == preflight.Good || errors.Is(err, syscall.ECONNREFUSED) {
+				id, _ := datadir.ReadIdentity(s.Dir) // without a node, check the ports of a master
+				m.Listen, m.ListenUDP = listenAddresses(s, id.Role != auth.RoleReplica)
 			}
+			findings = append(findings, finding)
 		}
-		return cluster.ReportFindings(c, append(m.Check(cmd.Context()), nodeFindings(cmd.Context(), c, api)...), detailed, checksFailedMessage)
+		findings = slices.Concat([]preflight.Finding{settingsFinding(s)}, m.Check(cmd.Context()), findings)
+		return cluster.ReportFindings(c, findings, detailed, checksFailedMessage)
 	}
 	return cmd
 }
 
-func nodeFindings(ctx context.Context, c *cli.Env, cl *client.Client) []preflight.Finding {
+func settingsFinding(s config.Settings) preflight.Finding {
+	if err := s.CheckStart(); err != nil {
+		return preflight.Finding{Check: "settings", Severity: preflight.Failure, Detail: err.Error(),
+			Remedy: "Fix the setting, or make its file readable by the user that runs the node."}
+	}
+	return preflight.Finding{Check: "settings", Severity: preflight.Good, Detail: "valid"}
+}
+
+// noStatusFinding explains why no node gave its status. That is expected on a machine that has none yet.
+func noStatusFinding(s config.Settings, err error, hasAddr bool) preflight.Finding {
+	if !hasAddr && datadir.Missing(s.Path("node.json")) && datadir.Missing(s.Path("admin.token")) {
+		return preflight.Finding{Check: "node", Severity: preflight.Good, Detail: "none in " + s.Dir + " yet"}
+	}
+	const remedy = "Start the node. If it stopped or does not respond, check its log for the cause."
+	return preflight.Finding{Check: "node", Severity: preflight.Failure, Detail: "unavailable: " + cli.ErrorCause(err),
+		Remedy: cmp.Or(cli.HintsByCode[crm.CodeOf(err)], remedy)}
+}
+
+// runningFindings asks the running node or host. It replaces the saved addresses in m with those of the current masters.
+func runningFindings(ctx context.Context, c *cli.Env, s config.Settings, m *preflight.Machine) ([]preflight.Finding, error) {
+	cl, err := c.LocalClient(s)
+	if err != nil {
+		return nil, err
+	}
 	var status api.Status
 	if err := cl.Diagnostics().Status(ctx, &status); err != nil {
-		remedy := cmp.Or(cli.HintsByCode[crm.CodeOf(err)], "Start the node, or pass its address with --addr. If it stopped, check its log for the cause.")
-		return []preflight.Finding{{Check: "node at " + c.SelectedURL, Severity: preflight.Failure, Detail: cli.ErrorCause(err), Remedy: remedy}}
+		return nil, err
 	}
 	findings := cluster.StatusFindings(status, c.Now())
-	if status.MasterStatus != nil && status.Leader != 0 {
+	nodes, err := cl.Nodes().List(ctx)
+	if err == nil {
+		m.Masters, m.Peers = nil, nil
+		for _, n := range nodes {
+			if n.Role == "master" && n.Status != "removed" && !n.Self {
+				m.Peers = append(m.Peers, n.Sync)
+			}
+		}
+	}
+	if status.MasterStatus == nil {
+		return findings, nil
+	}
+	if status.Leader != 0 {
 		findings = append(findings, cluster.QuorumFinding(ctx, cl, preflight.Warning))
 	}
-	if status.MasterStatus != nil && status.Ready {
-		nodes, err := cl.Nodes().List(ctx)
-		if err != nil {
-			findings = append(findings, preflight.Finding{Check: "sync of other nodes", Severity: preflight.Warning,
-				Detail: cli.ErrorCause(err), Remedy: "Run tradepost node list."})
-		}
-		findings = append(findings, cluster.StallFindings(nodes)...)
+	if err != nil {
+		findings = append(findings, preflight.Finding{Check: "other nodes", Severity: preflight.Warning,
+			Detail: cli.ErrorCause(err), Remedy: "Run tradepost node list at another master."})
 	}
-	return append(findings, cluster.JobQueueFindings(cluster.JobQueueStatus(ctx, cl, status))...)
+	jobs := cluster.JobQueueFindings(cluster.JobQueueStatus(ctx, cl, status))
+	return slices.Concat(findings, cluster.PeerFindings(nodes), jobs), nil
 }

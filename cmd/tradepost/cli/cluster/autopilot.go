@@ -1,10 +1,7 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -32,7 +29,7 @@ when it is removed.`,
 		return printPolicy(c, p)
 	})
 	group := &cobra.Command{Use: "autopilot", Short: "Manage automatic health checks and removal of masters"}
-	return cli.CommandGroup(group, get, autopilotSet(c), autopilotState(c))
+	return cli.CommandGroup(group, get, autopilotSet(c))
 }
 
 // policyFlags has one flag per policy field. The field function returns a pointer to that field.
@@ -98,50 +95,4 @@ changed. Run this command against any master.`,
 		return printPolicy(c, p)
 	})
 	return cmd
-}
-
-func autopilotState(c *cli.Env) *cobra.Command {
-	var detailed bool
-	cmd := &cobra.Command{
-		Use:   "state",
-		Short: "Show the health and failure tolerance of the masters",
-		Long: `Show the health of each master as seen by the leader. Run this command against any
-master. If there is no leader, use "tradepost operator raft list-peers" instead.`,
-		Example: `  tradepost operator autopilot state`,
-		Args:    cli.WantArgs(),
-	}
-	cli.AddDetailedExitCodeFlag(cmd, &detailed, "a master is unhealthy")
-	cmd.RunE = cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
-		s, err := api.Raft().Autopilot(ctx)
-		if err != nil {
-			return err
-		}
-		return cmp.Or(c.Print(cli.NewDetail(s), func(w io.Writer) { showMasterHealth(w, s) }), cli.NeedsReviewIf(detailed && !s.Healthy))
-	})
-	return cmd
-}
-
-func showMasterHealth(w io.Writer, s api.AutopilotState) {
-	round := func(d api.Duration, unit time.Duration) string { return time.Duration(d).Round(unit).String() }
-	g := cli.NewGrid("node", "site", "state", "last contact", "rtt", "trailing", "stable for", "health")
-	g.RightAligned = []int{3, 4, 5, 6}
-	for _, x := range s.Servers {
-		state, contact, rtt := "nonvoter", round(x.LastContact, time.Millisecond), "unmeasured"
-		if x.RoundTrip > 0 {
-			rtt = round(x.RoundTrip, 10*time.Microsecond)
-		}
-		if x.Node == s.Leader {
-			state, contact, rtt = "leader", "", ""
-		} else if x.Voter {
-			state = "voter"
-		}
-		g.Add(x.Node, x.Site, state, contact, rtt, x.Trailing, round(x.StableFor, time.Second), cmp.Or(x.LastError, "healthy"))
-	}
-	g.Render(w)
-	fmt.Fprintf(w, "%s; contact limit %s\n", formatQuorum(s), round(s.ContactLimit, time.Millisecond))
-}
-
-func formatQuorum(s api.AutopilotState) string {
-	voters, healthy := s.VotersWithout(0)
-	return fmt.Sprintf("%d of %s healthy, failure tolerance %d", healthy, cli.FormatCount(voters, "voter"), s.FailureTolerance)
 }

@@ -12,7 +12,7 @@ import (
 // is passed in because it works on a data directory and is therefore defined in package agent.
 func Commands(c *cli.Env, raftRecover *cobra.Command) []*cobra.Command {
 	operator := operatorCommand(c, raftRecover)
-	operator.AddCommand(topCommand(c), certCommand(c), upgradeCommand(c), recoveryCommand(c), metricsCommand(c))
+	operator.AddCommand(certCommand(c), upgradeCommand(c), recoveryCommand(c), metricsCommand(c))
 	return []*cobra.Command{
 		statusCommand(c), nodeCommand(c), siteCommand(c), territoryCommand(c),
 		placementCommand(c), applyCommand(c), wanCommand(c), operator,

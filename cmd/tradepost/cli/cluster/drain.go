@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
@@ -49,65 +48,6 @@ func lookUpNode(ctx context.Context, c *cli.Env, nodeArg string) (cl *client.Cli
 	return cl, n, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: nodeArg, Message: "no such node; run tradepost node list to see all nodes"}))
 }
 
-func nodeStatus(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:   "status NODE",
-		Short: "Show a node's services, health and drain status",
-		Long: `Show a node's services (application for the web app, platform for the API), client URL,
-drain or restart progress and last health report, as known to the node at --addr. NODE is
-a node number, Raft ID, site name or host name. For a replica, also show its sync status
-and its traffic on each of the last 31 days.`,
-		Example:           `  tradepost node status lisbon`,
-		Args:              cli.WantArgs("NODE"),
-		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			_, n, err := lookUpNode(cmd.Context(), c, args[0])
-			if err != nil {
-				return err
-			}
-			return c.Print(cli.NewDetail(n), func(w io.Writer) { writeNodeStatus(w, n) })
-		},
-	}
-}
-
-func writeNodeStatus(w io.Writer, n api.Node) {
-	writeRow := func(name, text string) {
-		if text != "" {
-			fmt.Fprintf(w, "%-12s %s\n", name, cli.Sanitize(text))
-		}
-	}
-	writeRow("node", fmt.Sprintf("%d (%s at %s)", n.Node, n.Role, n.Site))
-	writeRow("status", nodeState(n))
-	writeRow("last seen", formatLastSeen(n))
-	if n.SyncStatus != nil {
-		writeRow("sync", formatSync(*n.SyncStatus))
-	}
-	writeRow("url", cmp.Or(n.URL, "none (receives no clients)"))
-	for _, role := range discovery.Roles {
-		writeRow(string(role), n.Services[role].String())
-	}
-	writeRow("drain", formatCommandProgress(n.Drain))
-	writeRow("restart", formatCommandProgress(n.Restart))
-	health := n.Health
-	if health == nil {
-		return
-	}
-	if !n.Self && n.LastReportSeconds != nil {
-		fmt.Fprintf(w, "\nLast report (%s ago):\n", formatSeconds(*n.LastReportSeconds))
-	}
-	writeRow("version", health.Version)
-	writeRow("not ready", health.NotReady)
-	writeRow("waiting for", health.DrainBlockers)
-	if n.Role == "master" {
-		writeRow("raft", map[bool]string{true: "leader", false: "follower"}[health.IsLeader])
-		return
-	}
-	writeRow("connection", map[bool]string{true: "online, connected to " + health.Upstream, false: "offline " + health.LastError}[health.Connected])
-	writeRow("outbox", cli.FormatCount(health.Pending, "pending edit"))
-	writeRow("digests", map[bool]string{true: "mismatch, repair in progress", false: "no mismatch found"}[health.Diverged])
-	writeTraffic(w, health.Traffic)
-}
-
 func formatCommandProgress(o discovery.Command) string {
 	requested := fmt.Sprintf(" (requested by %s, %s)", o.By, o.At.UTC().Format("2006-01-02 15:04 UTC"))
 	switch {
@@ -141,7 +81,7 @@ Run this command against a master.`,
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "drain even if no other node can serve its clients")
-	cmd.Flags().BoolVar(&detach, "detach", false, "exit without waiting; check progress with node status")
+	cmd.Flags().BoolVar(&detach, "detach", false, "exit without waiting; check progress with tradepost status NODE")
 	cmd.Flags().DurationVar(&deadline, "deadline", defaultCommandTimeout, "maximum time to wait")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
@@ -216,8 +156,8 @@ func awaitCommand(
 		if i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.Node == n.Node }); i >= 0 {
 			n = nodes[i]
 		}
-		if health := n.Health; health != nil && n.Drain.Pending() && health.DrainBlockers != "" && health.DrainBlockers != lastBlocker {
-			lastBlocker = health.DrainBlockers
+		if r := n.Report; r != nil && n.Drain.Pending() && r.DrainBlockers != "" && r.DrainBlockers != lastBlocker {
+			lastBlocker = r.DrainBlockers
 			c.Note("%s: %s", item, cli.Sanitize(lastBlocker))
 		}
 	}

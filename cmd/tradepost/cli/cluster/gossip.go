@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,15 +12,6 @@ import (
 )
 
 func gossipCommand(c *cli.Env) *cobra.Command {
-	members := &cobra.Command{
-		Use:     "members",
-		Short:   "List the gossip members known to a node",
-		Example: `  tradepost operator gossip members`,
-		Args:    cli.WantArgs(),
-		RunE: cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
-			return printGossipMembers(ctx, c, api)
-		}),
-	}
 	keys := &cobra.Command{
 		Use:     "list",
 		Short:   "List the gossip encryption keys installed on a node",
@@ -45,7 +35,7 @@ when it reconnects. Run this command against any master.`,
 			return printGossipKeys(ctx, c, api)
 		}),
 	}
-	return cli.CommandGroup(&cobra.Command{Use: "gossip", Short: "Manage gossip membership and encryption keys"}, members, keys, rotate)
+	return cli.CommandGroup(&cobra.Command{Use: "gossip", Short: "Manage the gossip encryption keys"}, keys, rotate)
 }
 
 func fetchGossip(ctx context.Context, c *cli.Env, cl *client.Client) (api.GossipStatus, error) {
@@ -54,22 +44,6 @@ func fetchGossip(ctx context.Context, c *cli.Env, cl *client.Client) (api.Gossip
 		c.Note("Gossip is disabled on this node. Set listen.gossip to enable it.")
 	}
 	return gossip, err
-}
-
-func printGossipMembers(ctx context.Context, c *cli.Env, api *client.Client) error {
-	gossip, err := fetchGossip(ctx, c, api)
-	if err != nil {
-		return err
-	}
-	g := cli.NewGrid("node", "site", "role", "state", "since", "rtt")
-	for _, m := range gossip.Members {
-		rtt := "unmeasured"
-		if m.RTTMillis > 0 {
-			rtt = fmt.Sprintf("%.1f ms", m.RTTMillis)
-		}
-		g.Add(m.Node, m.Site, m.Role, m.State, timeCell(m.Since), rtt)
-	}
-	return c.Print(cli.NewListing(gossip.Members), g.Render)
 }
 
 func printGossipKeys(ctx context.Context, c *cli.Env, api *client.Client) error {

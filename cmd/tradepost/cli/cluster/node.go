@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,34 +13,9 @@ import (
 )
 
 func nodeCommand(c *cli.Env) *cobra.Command {
-	listCmd := &cobra.Command{
-		Use:   "list",
-		Short: "List the nodes in the cluster",
-		Long: `List the nodes in the cluster, with their status and last contact, and each replica's
-sync state and traffic since midnight UTC.
-
-A node is unreachable if no master has heard from it for 25 seconds. A replica asks a
-master for this. If it gets no answer, the status of the other nodes is unknown.`,
-		Example: `  tradepost node list`,
-		Args:    cli.WantArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			cl, err := c.Client()
-			if err != nil {
-				return err
-			}
-			nodes, err := cl.Nodes().List(cmd.Context())
-			if err != nil {
-				return err
-			}
-			for _, note := range nodeNotes(nodes) {
-				c.Note("%s", note)
-			}
-			return printNodes(cmd.Context(), c, cl, nodes, nodeGrid(nodes, c.Now()))
-		},
-	}
 	return cli.CommandGroup(&cobra.Command{Use: "node", Short: "Manage nodes"},
-		listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
-		nodeAdd(c), nodeRemove(c), nodePromote(c), nodeDemote(c), nodeApprove(c), nodeThaw(c), nodeLease(c))
+		nodeList(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
+		nodeAdd(c), nodeRemove(c), nodePromote(c), nodeDemote(c), nodeThaw(c), nodeLease(c), nodeApprove(c))
 }
 
 // nodeNotes returns advice on the nodes that need attention.
@@ -56,10 +30,13 @@ func nodeNotes(nodes []api.Node) (notes []string) {
 			notes = append(notes, fmt.Sprintf("Node %d at %s asks for the URL %s. If that is correct, run `tradepost node approve %[1]d`.",
 				n.Node, n.Site, n.RequestedURL))
 		}
-		if n.FrozenReason != "" {
-			notes = append(notes, fmt.Sprintf("Node %d at %s is frozen and its edits are pending. "+
-				"Run `tradepost node thaw --help` for instructions.", n.Node, n.Site))
+		if e := n.Enrollment; e != nil {
+			notes = append(notes, fmt.Sprintf("%s waits for approval. If the branch shows the same code, "+
+				"run `tradepost node approve %d %s`.", n.Site, n.Node, e.Code))
 		}
+	}
+	if slices.ContainsFunc(nodes, hasProblems) {
+		notes = append(notes, "Run `tradepost status NODE` to see what a problem means and how to fix it.")
 	}
 	if unknown := withReachability(nodes, api.ReachabilityUnknown); len(unknown) > 0 {
 		notes = append(notes, fmt.Sprintf("The status of %s is unknown: %s.", cli.FormatCount(len(unknown), "node"), whyUnknown(nodes)))
@@ -81,64 +58,6 @@ func withoutRemoved(nodes []api.Node) []api.Node {
 
 func withReachability(nodes []api.Node, r api.Reachability) []api.Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n api.Node) bool { return n.Reachability != r })
-}
-
-// nodeGrid returns the node table, as seen by the node that served the request.
-func nodeGrid(nodes []api.Node, now time.Time) *cli.Grid {
-	g := cli.NewGrid("node", "site", "role", "city", "status", "last seen", "sync", "traffic today", "rtt", "http")
-	for _, n := range nodes {
-		rtt := ""
-		if n.RTTMillis > 0 {
-			rtt = fmt.Sprintf("%.1f ms", n.RTTMillis)
-		}
-		sync, traffic := formatSyncState(syncStateOf(n)), formatTrafficToday(healthOf(n).Traffic, now)
-		g.Add(n.Node, n.Site, n.Role, n.City, nodeState(n), formatLastSeen(n), sync, traffic, rtt, n.URL)
-	}
-	return g
-}
-
-// nodeState describes a node's reachability and administrative state. Only a node that is in contact with
-// the masters is active.
-func nodeState(n api.Node) string {
-	state, connection := administrativeState(n), string(n.Reachability)
-	if n.Self && syncStateOf(n) == api.SyncOffline {
-		connection = "offline"
-	}
-	if connection == string(api.Reachable) {
-		for _, code := range healthOf(n).Problems {
-			state += ", " + string(code)
-		}
-	}
-	switch {
-	case connection == string(api.Reachable), n.Status == "removed", n.FrozenReason != "": // the masters refuse sessions of the last two
-		return state
-	case state == "active":
-		return connection
-	}
-	return connection + ", " + state
-}
-
-// administrativeState describes a node's membership, freeze, restart or drain state.
-func administrativeState(n api.Node) string {
-	switch {
-	case n.Status == "removed":
-		return n.Status
-	case n.FrozenReason != "" && n.FrozenSince == nil:
-		return "frozen"
-	case n.FrozenReason != "":
-		return "frozen since " + n.FrozenSince.UTC().Format("2006-01-02 15:04 UTC")
-	case n.ThawedAt != nil:
-		return "thawed, waiting for a disk"
-	case n.Restart.Pending():
-		return "restarting"
-	case n.Drain.Pending():
-		return "draining"
-	case n.Drain.Done():
-		return "drained"
-	case n.Drain.Issued():
-		return "resumed locally"
-	}
-	return n.Status
 }
 
 // formatLastSeen describes the last contact with n. The masters log their contacts with replicas, so only

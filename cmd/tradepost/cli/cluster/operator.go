@@ -10,38 +10,9 @@ import (
 )
 
 func operatorCommand(c *cli.Env, raftRecover *cobra.Command) *cobra.Command {
-	raft := cli.CommandGroup(&cobra.Command{Use: "raft", Short: "Manage the Raft configuration"}, raftList(c), raftTransfer(c), raftRecover)
+	raft := cli.CommandGroup(&cobra.Command{Use: "raft", Short: "Manage the Raft configuration"}, raftTransfer(c), raftRecover)
 	group := &cobra.Command{Use: "operator", Short: "Manage Raft, upgrades, keys and other cluster internals"}
 	return cli.CommandGroup(group, raft, autopilotCommand(c), gossipCommand(c))
-}
-
-func raftList(c *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:     "list-peers",
-		Short:   "List the Raft peers and their voting status",
-		Example: `  tradepost operator raft list-peers`,
-		Args:    cli.WantArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := c.Client()
-			if err != nil {
-				return err
-			}
-			peers, err := api.Raft().Peers(cmd.Context())
-			if err != nil {
-				return err
-			}
-			if len(peers) > 0 && peers[0].Stale {
-				c.Note("source: local (stale). There is no cluster leader, " +
-					"so this is the last configuration known to this master. Start a majority of the voters. " +
-					"If they are permanently lost, see `tradepost operator raft recover --help`.")
-			}
-			g := cli.NewGrid("id", "address", "suffrage", "leader")
-			for _, p := range peers {
-				g.Add(p.ID, p.Address, p.Suffrage, p.Leader)
-			}
-			return c.Print(cli.NewListing(peers), g.Render)
-		},
-	}
 }
 
 func raftTransfer(c *cli.Env) *cobra.Command {

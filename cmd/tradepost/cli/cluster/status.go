@@ -17,17 +17,28 @@ import (
 func statusCommand(c *cli.Env) *cobra.Command {
 	var detailed bool
 	cmd := &cobra.Command{
-		Use:   "status",
-		Short: "Show the status of a node",
-		Long: `Show the status of the node at --addr, including its role, readiness and replication
-progress, and which other nodes are unreachable. A replica shows whether it is up to date,
-catching up, stalled or offline, and its traffic with other nodes.`,
+		Use:   "status [NODE]",
+		Short: "Show the health and status of one node",
+		Long: `Show the health of the node at --addr, each problem with its fix, and its replication
+progress. A replica shows whether it is up to date, catching up, stalled or offline.
+
+With NODE, show what the node at --addr knows about that node, which need not be
+reachable from here: its health, services, drain or restart progress, last report and
+traffic by day. NODE is a node number, site name or host name.`,
 		Example: `  tradepost status
-  tradepost status --addr https://lisbon.example.com -o json`,
-		Args: cli.WantArgs(),
+  tradepost status lisbon`,
+		Args:              cli.WantArgs("[NODE]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 	}
-	cli.AddDetailedExitCodeFlag(cmd, &detailed, "the node is not ready, reports a problem or has unreadable encrypted values")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "the node is not healthy")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 1 {
+			_, n, err := lookUpNode(cmd.Context(), c, args[0])
+			if err == nil {
+				err = c.Print(cli.NewDetail(n), func(w io.Writer) { writeNodeStatus(w, n) })
+			}
+			return cmp.Or(err, cli.NeedsReviewIf(detailed && n.Health.State != api.Healthy))
+		}
 		cl, err := c.Client()
 		if err != nil {
 			return err
@@ -44,7 +55,7 @@ catching up, stalled or offline, and its traffic with other nodes.`,
 		if err := c.Print(cli.NewDetail(s), func(w io.Writer) { statusGrid(s, c.Now()).Render(w) }); err != nil {
 			return err
 		}
-		return cli.NeedsReviewIf(detailed && (!s.Ready || len(s.Problems) > 0 || encryptionProblem(s.Status) != ""))
+		return cli.NeedsReviewIf(detailed && s.Health != api.Healthy)
 	}
 	return cmd
 }
@@ -70,18 +81,12 @@ func statusGrid(status clusterStatus, now time.Time) *cli.Grid {
 	g.Add("node", fmt.Sprintf("%s %d at %s", s.Role, s.Node, location))
 	g.Add("cluster", s.Cluster)
 	g.Add("version", "tradepost "+s.Version)
-	ready := "yes"
-	if !s.Ready {
-		ready = "no: " + s.NotReady
-	}
-	g.Add("ready", ready)
+	g.Add("health", string(s.Health))
 	for _, p := range s.Problems {
-		g.Add("problem", fmt.Sprintf("%s [%s]. %s", p.Message, p.Code, p.Remedy))
+		g.Add("problem", p.String())
 	}
 	addNodeRows(g, status)
-	if problem := encryptionProblem(s); problem != "" {
-		g.Add("encrypted fields", problem+" (run tradepost doctor)")
-	} else if !s.FieldEncryption {
+	if !s.FieldEncryption {
 		g.Add("encrypted fields", "no keys yet: values cannot be entered or revealed until this node creates the keys (new cluster) or receives them")
 	}
 	if s.ReplicaStatus != nil && s.SealedKeys != (api.SealedKeys{}) {
@@ -99,50 +104,35 @@ func statusGrid(status clusterStatus, now time.Time) *cli.Grid {
 	if s.ReplicaStatus != nil {
 		addReplicaRows(g, s, now)
 	}
+	for _, n := range status.Nodes {
+		if n.Self && n.Report != nil {
+			addResourceRows(n.Report, func(name, text string) { g.Add(name, text) })
+		}
+	}
 	if !s.AsOf.IsZero() {
 		g.Add("data", fmt.Sprintf("current as of %s, %s ago", s.AsOf.UTC().Format("2006-01-02 15:04:05 UTC"), formatSeconds(s.LagSeconds)))
 	}
 	return g
 }
 
-// maxUnreachableRows limits how many unreachable nodes the status table names.
-const maxUnreachableRows = 10
-
-// addNodeRows counts the other nodes by reachability, and names the unreachable ones.
+// addNodeRows counts the other nodes by health.
 func addNodeRows(g *cli.Grid, s clusterStatus) {
 	if s.NodesError != "" {
 		g.Add("other nodes", "unknown: "+s.NodesError)
 		return
 	}
-	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n api.Node) bool { return n.Self })
 	var counts []string
-	for _, r := range []api.Reachability{api.Reachable, api.Unreachable, api.ReachabilityUnknown} {
-		if count := len(withReachability(others, r)); count > 0 && r == api.ReachabilityUnknown {
-			counts = append(counts, fmt.Sprintf("%d unknown (%s)", count, whyUnknown(s.Nodes)))
-		} else if count > 0 {
-			counts = append(counts, fmt.Sprintf("%d %s", count, r))
+	hint := ""
+	for _, state := range []api.HealthState{api.Healthy, api.Degraded, api.Unavailable, api.HealthUnknown} {
+		nodes := slices.DeleteFunc(slices.Clone(s.Nodes), func(n api.Node) bool { return n.Self || n.Health.State != state })
+		if len(nodes) == 0 {
+			continue
+		}
+		if counts = append(counts, fmt.Sprintf("%d %s", len(nodes), state)); state != api.Healthy {
+			hint = " (run tradepost node list)"
 		}
 	}
-	g.Add("other nodes", cmp.Or(strings.Join(counts, ", "), "none"))
-	for _, state := range []api.SyncState{api.SyncStalled, api.SyncCatchingUp} {
-		var sites []string
-		for _, n := range others {
-			if syncStateOf(n) == state {
-				sites = append(sites, n.Site)
-			}
-		}
-		if len(sites) > 0 {
-			g.Add(formatSyncState(state), strings.Join(sites, ", ")+" (run tradepost node status SITE)")
-		}
-	}
-	unreachable := withReachability(others, api.Unreachable)
-	for i, n := range unreachable {
-		if i == maxUnreachableRows {
-			g.Add("unreachable", fmt.Sprintf("%d more (run tradepost node list)", len(unreachable)-i))
-			break
-		}
-		g.Add("unreachable", fmt.Sprintf("%s %d at %s, last seen: %s", n.Role, n.Node, n.Site, formatLastSeen(n)))
-	}
+	g.Add("other nodes", cmp.Or(strings.Join(counts, ", "), "none")+hint)
 }
 
 // overdueBackupAge is the age at which the last backup is shown as overdue.

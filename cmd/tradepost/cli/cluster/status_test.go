@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/upgrade"
@@ -19,7 +21,7 @@ import (
 func sampleNodes() []api.Node {
 	at := noon
 	const up, down = api.Reachable, api.Unreachable
-	return []api.Node{
+	return withHealth([]api.Node{
 		{Node: 1, Site: "hq", Role: "master", Status: "active", Reachability: up, Self: true},
 		{Node: 2, Site: "hq2", Role: "master", Status: "active", Reachability: up, LastSeenSeconds: new(0.4), RTTMillis: 8},
 		{Node: 3, Site: "hq3", Role: "master", Status: "active", Reachability: down},
@@ -30,7 +32,15 @@ func sampleNodes() []api.Node {
 		{Node: 8, Site: "braga", Role: "replica", Status: "removed", Reachability: down, LastSeenSeconds: new(7000.0)},
 		{Node: 9, Site: "beja", Role: "replica", Status: "active", Reachability: up, LastSeenSeconds: new(3.0), FrozenReason: "two disks", FrozenSince: &at},
 		{Node: 10, Site: "lagos", Role: "replica", Status: "active", Reachability: down, LastSeenSeconds: new(300.0), ThawedAt: &at},
+	})
+}
+
+func withHealth(nodes []api.Node) []api.Node {
+	for i, n := range nodes {
+		nodes[i].Voter = n.Role == "master"
+		nodes[i].Health = health.OfPeer(health.Peer{Reachability: n.Reachability, Frozen: n.FrozenReason != "", Report: &api.NodeReport{}})
 	}
+	return nodes
 }
 
 // offlineView returns the first five of sampleNodes, as seen from a replica that is offline.
@@ -39,8 +49,9 @@ func offlineView() []api.Node {
 	for i := range nodes {
 		nodes[i].Self, nodes[i].Reachability = false, api.ReachabilityUnknown
 	}
-	nodes[3].Self, nodes[3].Reachability, nodes[3].Health = true, api.Reachable, &api.NodeHealth{}
+	nodes[3].Self, nodes[3].Reachability = true, api.Reachable
 	nodes[3].SyncStatus = &api.SyncStatus{State: api.SyncOffline}
+	withHealth(nodes)[3].Health = health.OfSelf(health.Self{Sync: *nodes[3].SyncStatus})
 	return nodes
 }
 
@@ -48,7 +59,7 @@ func offlineView() []api.Node {
 func TestNodeList(t *testing.T) {
 	var got bytes.Buffer
 	for _, nodes := range [][]api.Node{sampleNodes(), offlineView()} {
-		nodeGrid(nodes, time.Time{}).Render(&got)
+		nodeGrid(nodes).Render(&got)
 		got.WriteString(strings.Join(nodeNotes(nodes), "\n") + "\n\n")
 	}
 	checkGolden(t, "node-list.txt", got.String())
@@ -65,24 +76,6 @@ func TestNewNodeIsNotOutdated(t *testing.T) {
 	}
 }
 
-// The live view follows reachability, even if gossip or the last health report disagrees.
-func TestTop_State(t *testing.T) {
-	healthy := &api.NodeHealth{Connected: true}
-	for want, n := range map[string]api.Node{
-		"active":                   {Reachability: api.Reachable, State: "dead", Health: healthy},
-		"unreachable, dead":        {Reachability: api.Unreachable, State: "dead", Health: healthy},
-		"unreachable, gossip only": {Reachability: api.Unreachable, State: "alive", Health: healthy},
-		"unreachable":              {Reachability: api.Unreachable, State: "alive", LastSeenSeconds: new(30.0), Health: healthy},
-		"unknown":                  {Reachability: api.ReachabilityUnknown, State: "dead", Health: healthy},
-	} {
-		n.Role, n.Status = "replica", "active"
-		var f fleetFrame
-		if got := f.row(n, f.problems(n))[4]; got != want {
-			t.Errorf("state = %q, want %q", got, want)
-		}
-	}
-}
-
 // TestStatusPage compares the status output of a master and a replica with golden files.
 func TestStatusPage(t *testing.T) {
 	common := api.Status{
@@ -91,7 +84,7 @@ func TestStatusPage(t *testing.T) {
 		City:            "London",
 		Cluster:         "tp-1",
 		Version:         "v1",
-		Ready:           true,
+		Health:          api.Healthy,
 		FieldEncryption: true,
 		Revision:        587,
 		AsOf:            noon,
@@ -104,7 +97,8 @@ func TestStatusPage(t *testing.T) {
 	m.MasterStatus = &api.MasterStatus{Leader: 1, Sessions: 3, Frozen: []api.FrozenNode{frozen},
 		Raft:  api.RaftStatus{State: "Follower", Term: "2", Last: "105", Applied: "104", LastContact: "19ms"},
 		Store: api.StoreStatus{Bytes: 34263040, Commits: 87, MeanCommitMillis: 32.6, MaxCommitMillis: 361.7}}
-	r.Ready, r.FieldEncryption, r.NotReady = false, false, "the base is empty"
+	r.FieldEncryption = false
+	r.SetHealth(health.OfSelf(health.Self{NotReady: errors.New("the base is empty")}))
 	r.ReplicaStatus = &api.ReplicaStatus{Sync: api.SyncStatus{State: api.SyncOffline},
 		Traffic: []api.TrafficDay{{Date: "2026-11-20", Received: 3 << 20}, {Date: "2026-11-21", Sent: 1 << 20}},
 		Master:  "hq1:7400", LastError: "session with hq1:7400: connection refused, and a long story of what was tried after that", Code: crm.CodeUnavailable,

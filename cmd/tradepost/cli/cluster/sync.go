@@ -9,10 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/server/preflight"
 )
-
-const stallRemedy = "Follow SyncStalled in docs/operations/runbooks.md."
 
 // syncStateOf returns the node's sync state, or "" if it is a master or its state is unknown.
 func syncStateOf(n api.Node) api.SyncState {
@@ -88,15 +85,4 @@ func writeTraffic(w io.Writer, days []api.TrafficDay) {
 	}
 	fmt.Fprintln(w, "\nTraffic with other nodes:")
 	g.Render(w)
-}
-
-// StallFindings warns about each other node whose sync is stalled.
-func StallFindings(nodes []api.Node) (out []preflight.Finding) {
-	for _, n := range nodes {
-		if !n.Self && syncStateOf(n) == api.SyncStalled {
-			check := fmt.Sprintf("sync of node %d at %s", n.Node, n.Site)
-			out = append(out, preflight.Finding{Check: check, Severity: preflight.Warning, Detail: formatSync(*n.SyncStatus), Remedy: stallRemedy})
-		}
-	}
-	return out
 }

@@ -26,28 +26,16 @@ func waitingNodes(ctx context.Context, cl *client.Client, nodes []api.Node) ([]a
 	return slices.DeleteFunc(tokens, func(t api.JoinTokenInfo) bool { return t.Status != "open" }), err
 }
 
-// printNodes prints the table of the nodes, followed by those that are waiting to join.
-func printNodes(ctx context.Context, c *cli.Env, cl *client.Client, nodes []api.Node, table *cli.Grid) error {
-	waiting, err := waitingNodes(ctx, cl, nodes)
-	if err != nil {
-		c.Note("The nodes that are waiting to join are unknown: %v", err)
+func writeWaitingNodes(w io.Writer, waiting []api.JoinTokenInfo) {
+	if len(waiting) == 0 {
+		return
 	}
-	output := struct {
-		cli.Listing[api.Node]
-		Waiting []api.JoinTokenInfo `json:"waiting,omitempty"`
-	}{cli.NewListing(nodes), waiting}
-	return c.Print(output, func(w io.Writer) {
-		table.Render(w)
-		if len(waiting) == 0 {
-			return
-		}
-		g := cli.NewGrid("token", "site", "role", "status", "url")
-		for _, t := range waiting {
-			g.Add(t.ID, t.Site, t.Role, "waiting to join until "+formatExpiry(t), t.URL)
-		}
-		fmt.Fprintln(w)
-		g.Render(w)
-	})
+	g := cli.NewGrid("token", "site", "role", "status", "url")
+	for _, t := range waiting {
+		g.Add(t.ID, t.Site, t.Role, "waiting to join until "+formatExpiry(t), t.URL)
+	}
+	fmt.Fprintln(w)
+	g.Render(w)
 }
 
 func formatExpiry(t api.JoinTokenInfo) string {

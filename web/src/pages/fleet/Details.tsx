@@ -12,8 +12,8 @@ const formatGigabytes = (bytes: number) =>
 
 // NodeDetails shows a node's technical details for operators.
 export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetNode[] }) {
-  const health = n.health;
-  if (!health) return i18n.t("This node has not reported its status yet.");
+  const report = n.report;
+  if (!report) return i18n.t("This node has not reported its status yet.");
   const upstream = n.role === "replica" ? upstreamOf(n, nodes) : undefined;
   const unlockMethods = {
     tpm: i18n.t("Automatically (TPM)"),
@@ -25,26 +25,26 @@ export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetN
     [i18n.t("Node"), String(n.node)],
     [i18n.t("Last report"), n.last_report_seconds === undefined ? undefined : formatAge(n.last_report_seconds)],
     [i18n.t("Upstream node"), upstream && `${upstream.site}, ${upstream.city ?? ""}`],
-    [i18n.t("Records"), health.records?.toLocaleString(numberLocale())],
+    [i18n.t("Records"), report.records?.toLocaleString(numberLocale())],
     [
       i18n.t("Disk"),
-      health.disk_free !== undefined
+      report.disk_free !== undefined
         ? i18n.t("{used} used, {free} free", {
-            used: formatGigabytes(health.disk_used ?? 0),
-            free: formatGigabytes(health.disk_free),
+            used: formatGigabytes(report.disk_used ?? 0),
+            free: formatGigabytes(report.disk_free),
           })
         : undefined,
     ],
-    [i18n.t("Certificate expires"), health.certificate_expires_at && formatDate(health.certificate_expires_at)],
+    [i18n.t("Certificate expires"), report.certificate_expires_at && formatDate(report.certificate_expires_at)],
     [
       i18n.t("Offline editing time left"),
-      health.lease === "open" || health.lease === "expiring"
-        ? i18n.t("{n, plural, one {# hour} other {# hours}}", { n: Math.floor((health.lease_seconds ?? 0) / 3600) })
+      report.lease === "open" || report.lease === "expiring"
+        ? i18n.t("{n, plural, one {# hour} other {# hours}}", { n: Math.floor((report.lease_seconds ?? 0) / 3600) })
         : undefined,
     ],
-    [i18n.t("Unlocks after an offline restart"), health.offline_unlock && unlockMethods[health.offline_unlock]],
-    [i18n.t("Second copy"), n.role !== "replica" ? undefined : health.second_copy ? i18n.t("Yes") : i18n.t("No")],
-    [i18n.t("Version"), health.version],
+    [i18n.t("Unlocks after an offline restart"), report.offline_unlock && unlockMethods[report.offline_unlock]],
+    [i18n.t("Second copy"), n.role !== "replica" ? undefined : report.second_copy ? i18n.t("Yes") : i18n.t("No")],
+    [i18n.t("Version"), report.version],
     [i18n.t("URL"), n.url],
   ];
   return (
@@ -64,7 +64,7 @@ export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetN
 
 // TrafficByDay shows a branch's traffic with other nodes, newest day first.
 export function TrafficByDay({ node }: { node: FleetNode }) {
-  const days = node.health?.traffic;
+  const days = node.report?.traffic;
   if (!days) return null;
   return (
     <Table maw={520} mt="sm" aria-label={i18n.t("Traffic by day (UTC)")}>

@@ -112,7 +112,7 @@ interface RowProps {
 function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
   const health = healthOf(n, currentNode);
   const reachable = n.reachability === "reachable";
-  const report = reachable ? n.health : undefined;
+  const report = reachable ? n.report : undefined;
   const rtt = reachable ? report?.upstream_rtt_ms || n.rtt_ms : undefined;
   return (
     <>
@@ -143,7 +143,7 @@ function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
           {report && n.role === "replica" && i18n.t("{seconds} s", { seconds: Math.round(report.lag_seconds ?? 0) })}
         </Table.Td>
         <Table.Td ta="right">{rtt !== undefined && i18n.t("{ms} ms", { ms: Math.round(rtt) })}</Table.Td>
-        <Table.Td ta="right">{formatTrafficToday(n.health?.traffic)}</Table.Td>
+        <Table.Td ta="right">{formatTrafficToday(n.report?.traffic)}</Table.Td>
         <Table.Td>
           {n.self && reachable ? i18n.t("now") : n.last_seen_seconds !== undefined && formatAge(n.last_seen_seconds)}
         </Table.Td>
@@ -175,7 +175,7 @@ function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
 }
 
 function PendingChanges({ node }: { node: FleetNode }) {
-  const { pending = 0, oldest_pending: oldest } = node.health ?? {};
+  const { pending = 0, oldest_pending: oldest } = node.report ?? {};
   return (
     <>
       {pending.toLocaleString(numberLocale())}
@@ -185,7 +185,7 @@ function PendingChanges({ node }: { node: FleetNode }) {
 }
 
 function roleLabel(n: FleetNode): string {
-  if (n.role === "master") return n.health?.is_leader ? i18n.t("master, leader") : i18n.t("master");
+  if (n.role === "master") return n.report?.is_leader ? i18n.t("master, leader") : i18n.t("master");
   return n.sync_address ? i18n.t("branch, relay") : i18n.t("branch");
 }
 
@@ -197,7 +197,7 @@ function fleetSummary(nodes: FleetNode[], currentNode: FleetNode, pending: numbe
     );
   }
   const unhealthyCount = nodes.filter((n) => healthOf(n, currentNode).needsAttention).length;
-  const unknownCount = nodes.filter((n) => n.reachability === "unknown").length;
+  const unknownCount = nodes.filter((n) => n.health.state === "unknown").length;
   if (unhealthyCount === 0 && unknownCount > 0) {
     return i18n.t("{n, plural, one {The status of # node is unknown} other {The status of # nodes is unknown}}", {
       n: unknownCount,

@@ -82,7 +82,7 @@ function UpstreamLine({ from, to, zoom }: { from: PlacedNode; to?: PlacedNode; z
   const { node } = from;
   const connected = node.reachability === "reachable" && !isOffline(node);
   const failureColor = node.reachability === "unknown" ? "gray" : "red";
-  const rtt = node.health?.upstream_rtt_ms;
+  const rtt = node.report?.upstream_rtt_ms;
   const [x, y] = [(from.position[0] + to.position[0]) / 2, (from.position[1] + to.position[1]) / 2];
   const fitsLabel = Math.hypot(from.position[0] - to.position[0], from.position[1] - to.position[1]) * zoom > 60;
   return (

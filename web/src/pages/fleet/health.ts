@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
 import type { FleetNode } from "../../api/fleet";
+import type { NodeProblem } from "../../api/types";
 import { syncLabel } from "../../shell/syncStatus";
 import { formatDate, formatDateTime } from "../../ui/format";
 
@@ -11,25 +12,12 @@ interface Health {
   sign: string; // a symbol that conveys the status without relying on color
 }
 
-const red = (text: string, advice?: string): Health => ({
-  text,
-  advice,
-  color: "red",
-  sign: "!",
-  needsAttention: true,
-});
-const yellow = (text: string, advice?: string): Health => ({
-  text,
-  advice,
-  color: "yellow",
-  sign: "?",
-  needsAttention: true,
-});
-const gray = (text: string, advice?: string): Health => ({ text, advice, color: "gray", sign: "–" });
-const catchingUp = (): Health => ({ text: syncLabel("catching_up"), color: "yellow", sign: "…" });
-
-const lowDiskBytes = 2 * 2 ** 30;
-const expiryWarningMs = 30 * 86_400_000;
+const appearance: Record<FleetNode["health"]["state"], Omit<Health, "text">> = {
+  healthy: { color: "green", sign: "✓" },
+  degraded: { color: "yellow", sign: "?", needsAttention: true },
+  unavailable: { color: "red", sign: "!", needsAttention: true },
+  unknown: { color: "gray", sign: "–" },
+};
 
 // isOffline reports whether a node is a replica that is disconnected from the masters.
 export const isOffline = (n?: FleetNode): boolean => n?.sync?.state === "offline";
@@ -55,95 +43,102 @@ export function describeOffline(o: FleetNode["offline"]): string[] {
   ].filter((text) => text !== undefined);
 }
 
-// healthOf returns the most severe status of node n, as seen from currentNode.
-export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()): Health {
-  const health = n.health;
-  if (n.enrollment) return red(i18n.t("Waiting for approval to reconnect"));
-  if (n.frozen) {
-    return red(
-      i18n.t("Frozen: two disks used the same node ID"),
-      i18n.t(
-        "Ask an administrator to thaw this node. Its changes are saved locally and cannot sync until it is thawed.",
-      ),
-    );
-  }
-  if (n.self && isOffline(n)) {
-    return red(
-      i18n.t("Offline"),
-      i18n.t(
-        "You can keep working. Changes are saved locally and sync when the connection is restored. If the node stays offline, check the network.",
-      ),
-    );
-  }
-  if (n.sync?.state === "stalled") {
-    return red(
-      syncLabel("stalled"),
-      i18n.t("The branch connects but makes no progress. Check its network, disk space and log."),
-    );
-  }
+type Description = [text: string, advice?: string];
+
+function describeUnreachable(n: FleetNode, now: number): Description {
   const lastSeen = n.last_seen_seconds;
+  return [
+    lastSeen === undefined
+      ? i18n.t("Unreachable")
+      : i18n.t("Unreachable since {time}", { time: formatPastTime(lastSeen, now) }),
+    n.role === "replica"
+      ? [
+          i18n.t("Ask the branch to check its network and server. Changes saved there in the meantime are kept."),
+          ...describeOffline(n.offline),
+        ].join(" ")
+      : i18n.t("Check that this server is running. Users are not affected while a majority of masters is available."),
+  ];
+}
+
+function describeProblem(problem: NodeProblem, n: FleetNode, now: number): Description {
+  switch (problem.code) {
+    case "unreachable":
+      return describeUnreachable(n, now);
+    case "frozen":
+      return [
+        i18n.t("Frozen: two disks used the same node ID"),
+        i18n.t(
+          "Ask an administrator to thaw this node. Its changes are saved locally and cannot sync until it is thawed.",
+        ),
+      ];
+    case "offline":
+      return [
+        i18n.t("Offline"),
+        i18n.t(
+          "You can keep working. Changes are saved locally and sync when the connection is restored. If the node stays offline, check the network.",
+        ),
+      ];
+    case "sync_stalled":
+      return [
+        syncLabel("stalled"),
+        i18n.t("The branch connects but makes no progress. Check its network, disk space and log."),
+      ];
+    case "starting":
+    case "lagging":
+      return [syncLabel("catching_up")];
+    case "lease_expired":
+    case "lease_locked":
+      return [
+        i18n.t("Editing disabled"),
+        i18n.t("This node has been offline too long. Editing resumes when it reconnects."),
+      ];
+    case "disk_low":
+      return [i18n.t("Disk almost full"), i18n.t("Free up disk space, or this node will stop accepting changes.")];
+    case "disk_full":
+    case "disk_failed":
+      return [i18n.t("Editing disabled"), i18n.t("The server’s disk is full or has failed. Contact an administrator.")];
+    case "cert_expiring":
+      return [
+        i18n.t("Certificate expires soon"),
+        i18n.t("The certificate was not renewed automatically. Check the log on this node."),
+      ];
+  }
+  if (problem.code === "data_damaged" && !problem.blocking) {
+    return [i18n.t("Repairing records that differ from head office"), i18n.t("No action is needed.")];
+  }
+  if (problem.code.startsWith("second_copy")) {
+    return [i18n.t("The second copy needs attention"), i18n.t("The app at that site shows what to do.")];
+  }
+  const text = n.health.state === "unavailable" ? i18n.t("Not ready") : i18n.t("This node needs attention");
+  return [text, `${problem.message}. ${problem.remedy}`];
+}
+
+function describe(n: FleetNode, currentNode: FleetNode | undefined, now: number): Description {
+  if (n.enrollment) return [i18n.t("Waiting for approval to reconnect")];
+  const { problems = [] } = n.health;
+  const problem = problems.find((p) => p.code === "frozen") ?? problems[0]; // a frozen node is also unreachable
+  if (problem) return describeProblem(problem, n, now);
   if (n.reachability === "unknown") {
-    if (lastSeen === undefined || !isOffline(currentNode)) return gray(i18n.t("Unknown"));
-    return gray(
-      i18n.t("Unknown"),
-      i18n.t("Last seen {time}, before your branch went offline", { time: formatPastTime(lastSeen, now) }),
-    );
+    if (n.last_seen_seconds === undefined || !isOffline(currentNode)) return [i18n.t("Unknown")];
+    const time = formatPastTime(n.last_seen_seconds, now);
+    return [i18n.t("Unknown"), i18n.t("Last seen {time}, before your branch went offline", { time })];
   }
-  if (n.reachability === "unreachable") {
-    return red(
-      lastSeen === undefined
-        ? i18n.t("Unreachable")
-        : i18n.t("Unreachable since {time}", { time: formatPastTime(lastSeen, now) }),
-      n.role === "replica"
-        ? [
-            i18n.t("Ask the branch to check its network and server. Changes saved there in the meantime are kept."),
-            ...describeOffline(n.offline),
-          ].join(" ")
-        : i18n.t("Check that this server is running. Users are not affected while a majority of masters is available."),
-    );
-  }
-  if (!health && n.sync?.state === "catching_up") return catchingUp();
-  if (!health) return { text: i18n.t("Online"), color: "green", sign: "✓" };
-  if (health.not_ready) return red(i18n.t("Not ready"), health.not_ready);
-  if (health.lease === "locked" || health.lease === "read_only") {
-    return red(
-      i18n.t("Editing disabled"),
-      i18n.t("This node has been offline too long. Editing resumes when it reconnects."),
-    );
-  }
-  if (health.problems?.length) {
-    const isCopy = health.problems.every((code) => code.startsWith("second_copy"));
-    return yellow(
-      isCopy ? i18n.t("The second copy needs attention") : i18n.t("This node needs attention"),
-      i18n.t("The app at that site shows what to do."),
-    );
-  }
-  if (health.diverged)
-    return {
-      ...catchingUp(),
-      text: i18n.t("Repairing records that differ from head office"),
-      advice: i18n.t("No action is needed."),
-    };
-  if (health.disk_free !== undefined && health.disk_free < lowDiskBytes) {
-    return yellow(i18n.t("Disk almost full"), i18n.t("Free up disk space, or this node will stop accepting changes."));
-  }
-  if (health.certificate_expires_at && Date.parse(health.certificate_expires_at) - now < expiryWarningMs) {
-    return yellow(
-      i18n.t("Certificate expires soon"),
-      i18n.t("The certificate was not renewed automatically. Check the log on this node."),
-    );
-  }
-  if (n.sync?.state === "catching_up") return catchingUp();
-  const advice = ["none", "unlock_key"].includes(health.offline_unlock ?? "")
+  const advice = ["none", "unlock_key"].includes(n.report?.offline_unlock ?? "")
     ? i18n.t("This site needs a manager with a password, to unlock its server after an offline restart.")
     : undefined;
-  if (health.offline_unlock === "none") return yellow(i18n.t("Cannot be unlocked offline"), advice);
-  return { text: n.sync ? syncLabel(n.sync.state) : i18n.t("Healthy"), advice, color: "green", sign: "✓" };
+  if (n.sync) return [syncLabel(n.sync.state), advice];
+  return [n.health.state === "healthy" ? i18n.t("Healthy") : i18n.t("Online"), advice];
+}
+
+// healthOf presents the health that currentNode has determined for node n.
+export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()): Health {
+  const [text, advice] = describe(n, currentNode, now);
+  return { ...appearance[n.health.state], text, advice };
 }
 
 // upstreamOf returns the node that n replicates from. For a replica, that is a master or a relay. For a
 // master, it is the leader, and the leader itself has none.
 export function upstreamOf(n: FleetNode, nodes: FleetNode[]): FleetNode | undefined {
-  if (n.role === "master") return n.health?.is_leader ? undefined : nodes.find((o) => o.health?.is_leader);
-  return nodes.find((o) => o !== n && o.sync_address && o.sync_address === n.health?.upstream);
+  if (n.role === "master") return n.report?.is_leader ? undefined : nodes.find((o) => o.report?.is_leader);
+  return nodes.find((o) => o !== n && o.sync_address && o.sync_address === n.report?.upstream);
 }

@@ -12,6 +12,14 @@ import { Removed } from "./Removed";
 import { OtherCopyProblem, SecondCopyProblem } from "./SecondCopy";
 import { DifferingClock, WrongClock } from "./WrongClock";
 
+const DiskFailure = () => i18n.t("The server’s disk is full or has failed. Contact an administrator.");
+
+// These problems get no banner here, because the sync indicator, the lease banner or the Sync status page shows them.
+const shownElsewhere = [
+  ...["starting", "drained", "no_leader", "offline", "lagging", "sync_stalled", "frozen", "fenced"],
+  ...["lease_expiring", "lease_expired", "lease_locked", "data_damaged", "cert_expiring", "unreadable_values"],
+];
+
 // The content of each problem's banner, by code.
 const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
   "auth/cert_expired": NodeCertificate,
@@ -26,6 +34,11 @@ const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
     i18n.t(
       "The backup cannot be updated, so a restore could undo recent erasures and access changes. Ask an administrator to check the backup storage.",
     ),
+  audit_unavailable: DiskFailure,
+  corrupt: DiskFailure,
+  disk_failed: DiskFailure,
+  disk_full: DiskFailure,
+  disk_low: () => i18n.t("Free up disk space, or this node will stop accepting changes."),
   clock_wrong: WrongClock,
   keys_locked: KeysLocked,
   keys_not_saved: KeysNotSaved,
@@ -47,6 +60,7 @@ export function Problems({ status }: { status: Status }) {
   return (
     <>
       {problems?.map((problem) => {
+        if (shownElsewhere.includes(problem.code)) return null;
         const Explanation = explanations[problem.code];
         return (
           <Alert key={problem.code} color={problem.blocking ? "red" : "yellow"} mb="md" role="status">

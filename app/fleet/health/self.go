@@ -1,0 +1,190 @@
+package health
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/platform"
+)
+
+const (
+	// A disk is full, or low, below these sizes. On a small disk, the limits are 5% and 10% of it.
+	fullDiskBytes = 64 << 20
+	lowDiskBytes  = 2 << 30
+	// certNotice is far shorter than the four months in which a node tries to renew its certificate.
+	certNotice = 30 * 24 * time.Hour
+	// maxLag is long, so that an ordinary catch-up on a slow link is not a problem.
+	maxLag        = 15 * time.Minute
+	maxAuditDelay = 30 * time.Second
+)
+
+// Self is what a node knows about itself. The zero value is healthy.
+type Self struct {
+	Now        time.Time
+	NotReady   error // why the master or replica cannot serve
+	Drained    bool
+	Disk       platform.Disk
+	AuditDelay time.Duration // age of the oldest audit entry that is not on disk
+	CertExpiry time.Time     // of the node certificate
+	Lag        time.Duration // age of its data
+
+	UnreadableValues, OrphanedValues int // see [api.Status]
+
+	// Only at a replica:
+	Sync           api.SyncStatus
+	Refusal        crm.Code // why it has no session
+	Lease          *api.LeaseStatus
+	Damaged        bool // its records differ from the masters'
+	RepairStuck    bool
+	JournalCorrupt bool
+
+	Other []api.NodeProblem // found by the node's components
+}
+
+// OfSelf returns a node's own health. A replica that cannot sync is only degraded, because its users can work.
+func OfSelf(s Self) api.Health {
+	if crm.CodeOf(s.NotReady) == crm.CodeRemoved {
+		return Of(slices.Concat(removed(), s.Other)...)
+	}
+	return Of(slices.Concat(DiskProblems(s.Disk), s.serving(), s.data(), s.lease(), s.Other, s.encryption(), s.certificate(),
+		refusal(s.Refusal), s.sync())...)
+}
+
+// DiskProblems returns the problem of a data directory's disk, if it has one.
+func DiskProblems(d platform.Disk) []api.NodeProblem {
+	const remedy = "Free up space or grow the volume. Never delete files from the data directory."
+	switch {
+	case platform.IsDiskFull(d.Err) || d.Err == nil && d.Free < min(fullDiskBytes, d.Total/20):
+		return failure(crm.CodeDiskFull, "the disk is full", remedy)
+	case d.Err != nil:
+		return failure(CodeDiskFailed, "the data directory cannot be written: "+d.Err.Error(),
+			"Check the disk and the kernel log, and that the directory is mounted read-write and belongs to the node's user.")
+	case d.Free < min(lowDiskBytes, d.Total/10):
+		return warning(CodeDiskLow, "the disk is almost full", remedy)
+	}
+	return nil
+}
+
+func removed() []api.NodeProblem {
+	return failure(crm.CodeRemoved, "head office has removed this node, so it no longer syncs or serves users",
+		"Use another node; "+crm.ReplaceNodeAdvice+".")
+}
+
+func drained() []api.NodeProblem {
+	return failure(CodeDrained, "the node is drained", "When the maintenance is finished, run `tradepost node resume`.")
+}
+
+func (s Self) serving() (problems []api.NodeProblem) {
+	if crm.CodeOf(s.NotReady) == crm.CodeNoLeader {
+		problems = failure(crm.CodeNoLeader, "there is no cluster leader",
+			"A majority of the voters must be running and able to reach each other. See `tradepost node list`.")
+	} else if s.NotReady != nil {
+		message := s.NotReady.Error()
+		if e, ok := errors.AsType[*crm.Error](s.NotReady); ok {
+			message = e.Message
+		}
+		problems = failure(CodeStarting, message, "Wait for the first sync. `tradepost status` shows its progress.")
+	}
+	if s.AuditDelay > maxAuditDelay {
+		problems = append(problems, failure(audit.CodeUnavailable, "the audit log cannot be written", "Check the disk.")...)
+	}
+	if s.Drained {
+		problems = append(problems, drained()...)
+	}
+	return problems
+}
+
+func runbook(alert string) string { return "See " + alert + " in docs/operations/runbooks.md." }
+
+func (s Self) data() []api.NodeProblem {
+	switch {
+	case s.JournalCorrupt:
+		return failure(crm.CodeCorrupt, "the journal is damaged, so the node accepts no edits", runbook("CorruptionDetected"))
+	case s.RepairStuck:
+		return failure(CodeDataDamaged, "records still differ from the masters' after repeated repairs", runbook("RepairFailing"))
+	case s.Damaged:
+		return warning(CodeDataDamaged, "some records differ from the masters'",
+			"The node repairs them when it reaches a master. "+runbook("StateDiverged"))
+	}
+	return nil
+}
+
+func (s Self) lease() []api.NodeProblem {
+	if s.Lease == nil {
+		return nil
+	}
+	const remedy = "See `tradepost node lease --help`. If the node is online, check that the cluster has a leader."
+	switch s.Lease.State {
+	case auth.LeaseExpiring.String():
+		return warning(CodeLeaseExpiring, s.Lease.Warning, remedy)
+	case auth.LeaseReadOnly.String():
+		return failure(crm.CodeLeaseExpired, s.Lease.Warning, remedy)
+	case auth.LeaseLocked.String():
+		return failure(crm.CodeLeaseLocked, s.Lease.Warning, remedy)
+	}
+	return nil
+}
+
+func (s Self) encryption() []api.NodeProblem {
+	var causes []string
+	if s.UnreadableValues > 0 {
+		causes = append(causes, fmt.Sprintf("values that cannot be decrypted: %d", s.UnreadableValues))
+	}
+	if s.OrphanedValues > 0 {
+		causes = append(causes, fmt.Sprintf("values whose key the masters lack: %d; "+
+			"do not remove this node, which may have the last copy", s.OrphanedValues))
+	}
+	if causes == nil {
+		return nil
+	}
+	return failure(CodeUnreadableValues, strings.Join(causes, "; "), "Run `tradepost node check` for details. "+
+		"If a key is missing, stop a master and run `tradepost backup restore --keys-only`.")
+}
+
+// certificate leaves an expired certificate to the renewer, which knows what it is waiting for.
+func (s Self) certificate() []api.NodeProblem {
+	if left := s.CertExpiry.Sub(s.Now); left <= 0 || left >= certNotice {
+		return nil
+	}
+	return warning(CodeCertExpiring, "the node certificate expires on "+s.CertExpiry.UTC().Format(time.DateOnly),
+		"Run `tradepost operator cert rotate` on the node to renew it, or to see why renewal fails.")
+}
+
+func refusal(code crm.Code) []api.NodeProblem {
+	switch code {
+	case crm.CodeFrozen, crm.CodeFenced:
+		return failure(code, "the node cannot sync, because another copy of its disk has been in use",
+			"Its edits are kept. See `tradepost node thaw --help`.")
+	case crm.CodeNodeUnknown: // it joined after a restored backup
+		return failure(code, "the node cannot sync, because the masters do not recognize it",
+			"Have head office import its second copy; "+crm.ReplaceNodeAdvice+".")
+	}
+	return nil
+}
+
+func stalled(s api.SyncStatus) []api.NodeProblem {
+	message := "the node connects, but its " + strings.Join(s.Stalled, " and ") + " make no progress"
+	return failure(CodeSyncStalled, message, runbook("SyncStalled"))
+}
+
+func (s Self) sync() []api.NodeProblem {
+	switch {
+	case s.Sync.State == api.SyncOffline:
+		return warning(CodeOffline, "the node has no connection to the masters",
+			"Users can keep working until the lease expires. Check the WAN connection and the masters' firewall. "+
+				"If a provider hosts your organization, ask whether it is suspended.")
+	case s.Sync.State == api.SyncStalled:
+		return stalled(s.Sync)
+	case s.Lag > maxLag && s.NotReady == nil:
+		return warning(CodeLagging, "the node's data is more than 15 minutes old",
+			"Let it catch up. If it does not, check that the cluster has a leader.")
+	}
+	return nil
+}
