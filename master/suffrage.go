@@ -61,7 +61,7 @@ func (m *membership) setSuffrage(ctx context.Context, op, actor string, n crm.No
 	if err != nil {
 		return &crm.Error{Code: crm.CodeTimeout, Op: op, Item: fmt.Sprintf("node %d", n),
 			Message: "the node will become a " + suffrage + " automatically as soon as that is safe; " +
-				"run `tradepost operator autopilot state` to see what is blocking it"}
+				"run `tradepost node list` to see what is blocking it"}
 	}
 	return nil
 }

@@ -211,7 +211,7 @@ var Catalog = []Group{
 		{"node_restarting", 503, ExitUnavailable, "The node is restarting. Nothing was changed.",
 			"Retry, or use another node."},
 		{"command_pending", 0, ExitDeadline, "A node did not finish draining or restarting in time.",
-			"`tradepost node status` shows what it is waiting for. `tradepost node resume` cancels the command."},
+			"`tradepost status NODE` shows what it is waiting for. `tradepost node resume` cancels the command."},
 		{"internal", 500, ExitFailed, "An unexpected error occurred.",
 			"Look up the request ID in the node's log, and report the bug."},
 	}},

@@ -50,7 +50,7 @@ func TestOperator(t *testing.T) {
 		exit int
 		want string
 	}{
-		{"operator autopilot state --detailed-exitcode", cli.ExitOK, "1 of 1 voter in sync, failure tolerance 0"},
+		{"node list --detailed-exitcode", cli.ExitOK, "1 of 1 voter in sync, failure tolerance 0"},
 		{"operator autopilot set --stabilization 42s", cli.ExitOK, "42s"},
 		{"operator autopilot set --max-trailing 777", cli.ExitOK, "42s"},
 		{"operator autopilot set --min-quorum 1", cli.ExitUsage, "min_quorum"},

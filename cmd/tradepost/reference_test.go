@@ -63,7 +63,7 @@ func configReference(t *testing.T, page *strings.Builder) {
 		"Flags override environment variables, which override a `--config` file, which overrides `tradepost.yaml`.\n" +
 		"A [reload](../operations/installation.md#reload-the-configuration) applies every setting except these, which need a restart:\n" +
 		"`" + strings.Join(reload.RestartKeys, "`, `") + "`. Durations are written as `30s`, `15m` or `6h`.\n\n" +
-		"`tradepost node config validate` checks a file, and `tradepost node config show --origin` shows where each value\n" +
+		"`tradepost doctor` checks a file, and `tradepost node config show --origin` shows where each value\n" +
 		"comes from. [configs/](../../configs) has examples for a master, a replica and a relay.\n\n" +
 		"`listen` has the addresses that the node binds. `advertise` has the addresses that others connect to, if they differ.\n\n" +
 		"| Key | Default | Environment variable | Description |\n|---|---|---|---|\n")

@@ -25,7 +25,7 @@ groups:
         annotations:
           summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 7 days"
           impact: "None yet."
-          description: "Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files."
+          description: "Run `tradepost status` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files."
       - alert: CertExpiryImminent
         expr: tradepost_cert_expiry_timestamp_seconds - time() < 86400
         for: 1h
@@ -33,7 +33,7 @@ groups:
         annotations:
           summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 24 hours"
           impact: "After expiry, other nodes or browsers refuse to connect to this node."
-          description: "Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files."
+          description: "Run `tradepost status` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files."
       - alert: LeaseExpiring
         expr: max by (job, peer_site) (tradepost_site_lease_seconds) < max by (job, peer_site) (tradepost_site_lease_term_seconds) / 4
         for: 5m
@@ -144,7 +144,7 @@ groups:
         annotations:
           summary: "The cluster loses quorum if one more master fails"
           impact: "None yet. This alert does not fire for a single-master cluster."
-          description: "Run `tradepost operator autopilot state` to see which master is unhealthy and why. Recover it or join a new one. Do not restart any master until then."
+          description: "Run `tradepost node list` to see which master is unhealthy and why. Recover it or join a new one. Do not restart any master until then."
       - alert: LeaderChurn
         expr: max(delta(tradepost_raft_term[15m])) >= 4
         for: 5m
@@ -220,7 +220,7 @@ groups:
         annotations:
           summary: "The replica of {{ $labels.peer_site }} connects, but its sync makes no progress"
           impact: "The site's data is getting old, or its edits or files exist on one disk only."
-          description: "Run `tradepost status` on the replica, or `tradepost node status` for it on a master, to see what is stalled. For records or edits, check that the masters have a leader, and whether a firewall or proxy cuts connections early or drops large packets. For uploads or downloads, check the replica's log, the free disk space at both ends, and the masters' file storage. Sync resumes by itself: see docs/operations/slow-links.md."
+          description: "Run `tradepost status` on the replica, or `tradepost status NODE` for it on a master, to see what is stalled. For records or edits, check that the masters have a leader, and whether a firewall or proxy cuts connections early or drops large packets. For uploads or downloads, check the replica's log, the free disk space at both ends, and the masters' file storage. Sync resumes by itself: see docs/operations/slow-links.md."
       - alert: OutboxStuck
         expr: tradepost_outbox_oldest_age_seconds > 300 and on (instance) tradepost_replication_lag_seconds < 60
         for: 5m

@@ -30,7 +30,7 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          description: 'Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files.'
+          description: 'Run `tradepost status` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files.'
           impact: None yet.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#certexpiry
           summary: The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 7 days
@@ -42,7 +42,7 @@ groups:
         for: 1h
         labels: {severity: page}
         annotations:
-          description: 'Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files.'
+          description: 'Run `tradepost status` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: `tradepost status` on the node shows why renewal fails. If you set web_cert and web_key, replace those files.'
           impact: After expiry, other nodes or browsers refuse to connect to this node.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#certexpiryimminent
           summary: The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 24 hours
@@ -200,7 +200,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          description: Run `tradepost operator autopilot state` to see which master is unhealthy and why. Recover it or join a new one. Do not restart any master until then.
+          description: Run `tradepost node list` to see which master is unhealthy and why. Recover it or join a new one. Do not restart any master until then.
           impact: None yet. This alert does not fire for a single-master cluster.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#failuretolerancezero
           summary: The cluster loses quorum if one more master fails
@@ -310,7 +310,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          description: 'Run `tradepost status` on the replica, or `tradepost node status` for it on a master, to see what is stalled. For records or edits, check that the masters have a leader, and whether a firewall or proxy cuts connections early or drops large packets. For uploads or downloads, check the replica''s log, the free disk space at both ends, and the masters'' file storage. Sync resumes by itself: see docs/operations/slow-links.md.'
+          description: 'Run `tradepost status` on the replica, or `tradepost status NODE` for it on a master, to see what is stalled. For records or edits, check that the masters have a leader, and whether a firewall or proxy cuts connections early or drops large packets. For uploads or downloads, check the replica''s log, the free disk space at both ends, and the masters'' file storage. Sync resumes by itself: see docs/operations/slow-links.md.'
           impact: The site's data is getting old, or its edits or files exist on one disk only.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#syncstalled
           summary: The replica of {{ $labels.peer_site }} connects, but its sync makes no progress

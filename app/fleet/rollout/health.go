@@ -24,7 +24,7 @@ func (ev stepEval) nodeProblem(site string) string {
 	case !reachable, ev.health.Masters[n] == RaftPeer{IsVoter: true, Healthy: false}:
 		return fmt.Sprintf("node %d at %s is unreachable or down", n, site)
 	case status.DigestMismatch:
-		return fmt.Sprintf("the digests of node %d at %s differ from the masters': see `tradepost node status %[1]d`", n, site)
+		return fmt.Sprintf("the digests of node %d at %s differ from the masters': see `tradepost status %[1]d`", n, site)
 	}
 	return ev.reportedProblem(site)
 }
@@ -55,7 +55,7 @@ func (ev stepEval) destinationProblem(roles ...discovery.Role) string {
 			case n.URL == "":
 				return fmt.Sprintf("clients cannot be sent to %s: start it with --url and, for a branch, run `tradepost node approve %d`", site, n.Node)
 			case !n.Serves(role) || !ev.health.NodeStatus[n.Node].hasStarted():
-				return fmt.Sprintf("%s does not serve %s: see `tradepost node status %d`", site, role, n.Node)
+				return fmt.Sprintf("%s does not serve %s: see `tradepost status %d`", site, role, n.Node)
 			}
 		}
 	}
@@ -87,7 +87,7 @@ func (ev stepEval) voterProblem() string {
 			return ev.nodeProblem(site)
 		}
 		if peer := ev.health.Masters[n.Node]; peer.IsVoter && !peer.Healthy {
-			return fmt.Sprintf("master %d at %s is down or behind: see `tradepost operator autopilot state`", n.Node, site)
+			return fmt.Sprintf("master %d at %s is down or behind: see `tradepost node list`", n.Node, site)
 		}
 		if problem := ev.reportedProblem(site); problem != "" {
 			return problem

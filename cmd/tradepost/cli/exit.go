@@ -44,8 +44,8 @@ const (
 
 // HintsByCode holds the hint that is printed after an error, by error code.
 var HintsByCode = map[crm.Code]string{
-	crm.CodeNoLeader:   "a majority of the masters must be running and able to reach each other; run `tradepost operator raft list-peers` to list them",
-	api.CodeNotServing: "run `tradepost node discover` to list available nodes; user and admin tokens are valid only on the node that issued them",
+	crm.CodeNoLeader:   "a majority of the masters must be running and able to reach each other; run `tradepost node list` to list them",
+	api.CodeNotServing: "run `tradepost node list` to list available nodes; user and admin tokens are valid only on the node that issued them",
 	crm.CodeDeleted:    "run `tradepost record restore` to restore it",
 	crm.CodeStale:      "the node is lagging or offline; run `tradepost status` for details",
 	crm.CodeTimeout: "raise --timeout to wait longer; a saved edit stays pending until the node reaches the masters; " +

@@ -24,7 +24,7 @@ func QuorumFinding(ctx context.Context, api *client.Client, severity preflight.S
 		f.Severity, f.Detail = preflight.Warning, "could not get the health of the masters"
 		f.Remedy = "This check requires admin permission. Run tradepost status against each master."
 	case !s.Healthy:
-		f.Severity, f.Remedy = severity, "Start or replace the unhealthy master. Run tradepost operator autopilot state for details."
+		f.Severity, f.Remedy = severity, "Start or replace the unhealthy master. Run tradepost node list for details."
 	case s.FailureTolerance == 0:
 		f.Severity = preflight.Warning
 		f.Remedy = "No edits can be committed while a voter is down, although replicas keep working. " +
