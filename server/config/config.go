@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"reflect"
+	"regexp"
 	"strings"
 	"time"
 
@@ -45,8 +46,15 @@ func (s *Settings) List() []Setting {
 }
 
 // Value returns the setting in its YAML form, which consists of strings, numbers, booleans, []any and
-// map[string]any.
-func (s Setting) Value() any { return yamlValue(reflect.ValueOf(s.Field).Elem()) }
+// map[string]any. It is for display, so it hides a proxy's credentials.
+func (s Setting) Value() any {
+	if s.Key == "proxy" {
+		return credentialsPattern.ReplaceAllString(*s.Field.(*string), "${1}xxxxx@")
+	}
+	return yamlValue(reflect.ValueOf(s.Field).Elem())
+}
+
+var credentialsPattern = regexp.MustCompile(`^(\w+://)?.*@`)
 
 func yamlValue(v reflect.Value) (out any) {
 	var n yaml.Node

@@ -2,6 +2,7 @@ package config_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,6 +33,19 @@ func TestLoad_NamesADamagedFile(t *testing.T) {
 		}
 		if _, err := config.Load(filepath.Dir(path), ""); err == nil || !strings.Contains(err.Error(), path) {
 			t.Errorf("%q: got %v, want an error with the path", content, err)
+		}
+	}
+}
+
+func TestProxyPassword_IsSavedButNotShown(t *testing.T) {
+	s := config.Default()
+	s.Dir, s.Proxy = t.TempDir(), "http://ana:se@cret@proxy:3128"
+	if text, err := config.Encode(s); err != nil || !strings.Contains(string(text), s.Proxy) {
+		t.Errorf("saved %q, %v", text, err)
+	}
+	for _, setting := range s.List() {
+		if shown := fmt.Sprint(setting.Value()); strings.Contains(shown, "cret") {
+			t.Errorf("%s is shown as %s", setting.Key, shown)
 		}
 	}
 }
