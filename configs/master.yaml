@@ -1,7 +1,6 @@
 # Example master configuration: tradepost serve --config configs/master.yaml
 dir: /var/lib/tradepost
 city: Amsterdam
-country: NL
 listen:
   sync: 10.1.0.11:7400  # for replicas and joining nodes
   raft: 10.1.0.11:7401  # for the other masters
@@ -24,16 +23,11 @@ rate_limit: 50000       # rate limit: records scanned per second per user, servi
 wan:                    # see docs/operations/placement.md
   every: 4h             # probe interval; 0s probes only on request
   networks: {}          # networks of remote clients, by site or city, e.g. {porto: [10.2.0.0/16]}
-scrub:                  # verifies the node's files in the background
-  every: 24h            # duration of one pass over each file; 0s disables the scrub
-  mb_per_second: 4      # maximum read rate
 sign_in:                # user sign-in; see docs/administration/authentication.md
   domain: ""            # parent domain of all nodes, e.g. example.com, so that one passkey works on every node
   idle_timeout: 30m     # session idle timeout
   max_age: 12h          # maximum session lifetime
   openid: []            # OpenID Connect identity providers
-company:                # branding shown to customers; see docs/user-guide/service.md
-  color: ""             # portal color, e.g. "#1864ab"
 url: ""         # public URL of this node, e.g. https://hq.example.com; optional, for links in emails
 files:                  # see docs/operations/files.md
   bucket: ""            # e.g. s3://bucket/prefix?endpoint=https://s3.example.com; empty: the data directory

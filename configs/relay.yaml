@@ -1,7 +1,6 @@
 # Example configuration of a relay, a replica that serves nearby replicas: tradepost serve --config configs/relay.yaml
 dir: /var/lib/tradepost
 city: Nairobi
-country: KE
 relay: true             # serve other replicas at the sync address
 listen:
   http: 127.0.0.1:8400  # for remote access, use :8400 and set web_cert and web_key, or behind_proxy: true
@@ -24,9 +23,6 @@ rate_limit: 50000       # rate limit: records scanned per second per user, servi
 wan:                    # see docs/operations/placement.md
   every: 4h             # probe interval; 0s probes only on request
   networks: {}          # networks of remote clients, by site or city, e.g. {porto: [10.2.0.0/16]}
-scrub:                  # verifies the node's files in the background
-  every: 24h            # duration of one pass over each file; 0s disables the scrub
-  mb_per_second: 4      # maximum read rate
 sign_in:                # user sign-in; see docs/administration/authentication.md
   domain: ""            # parent domain of all nodes, e.g. example.com, so that one passkey works on every node
   idle_timeout: 30m     # session idle timeout

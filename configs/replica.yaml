@@ -1,7 +1,6 @@
 # Example replica configuration: tradepost serve --config configs/replica.yaml
 dir: /var/lib/tradepost
 city: Lisbon
-country: PT
 listen:
   http: 127.0.0.1:8400  # for remote access, use :8400 and set web_cert and web_key, or behind_proxy: true
 masters:                # in addition to the masters learned when joining
@@ -26,16 +25,11 @@ rate_limit: 50000       # rate limit: records scanned per second per user, servi
 wan:                    # see docs/operations/placement.md
   every: 4h             # probe interval; 0s probes only on request
   networks: {}          # networks of remote clients, by site or city, e.g. {porto: [10.2.0.0/16]}
-scrub:                  # verifies the node's files in the background
-  every: 24h            # duration of one pass over each file; 0s disables the scrub
-  mb_per_second: 4      # maximum read rate
 sign_in:                # user sign-in; see docs/administration/authentication.md
   domain: ""            # parent domain of all nodes, e.g. example.com, so that one passkey works on every node
   idle_timeout: 30m     # session idle timeout
   max_age: 12h          # maximum session lifetime
   openid: []            # OpenID Connect identity providers
-company:                # branding shown to customers; see docs/user-guide/service.md
-  color: ""             # portal color, e.g. "#1864ab"
 url: ""         # public URL of this node, e.g. https://lisbon.example.com; optional, for links in emails
 backup:                 # see docs/operations/second-copy.md
   target: ""            # directory on a USB disk or NAS for a second copy of unsent work

@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/recovery"
@@ -64,8 +65,7 @@ func TestBlobDamage_ScrubReplacesContent(t *testing.T) {
 		changed.corrupt(t, branch, 100)
 		changed.wantFinding(t, func(ctx context.Context) ([]api.Finding, error) { return integrity.CheckDir(ctx, s.Dir, t.TempDir()) })
 		truncated.corrupt(t, branch, 10)
-		s.Scrub.Every = time.Minute
-		branch = servertest.Start(t, s)
+		branch = servertest.Start(t, s, func(_ *config.Settings, env *config.Env) { env.ScrubRound = time.Minute })
 		changed.awaitIntact(t, branch)
 		truncated.awaitIntact(t, branch)
 		families, err := branch.Registry().Gather()

@@ -132,3 +132,16 @@ func storedMailPasswords(t *testing.T, n *servertest.Node) (raw string) {
 	must(t, err)
 	return raw
 }
+
+func TestPortalColor_ReachesEveryNode(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		id := hq.Create(t, "letterhead", api.Fields{"name": "Harbor Tools", "portal_color": "#1864ab"})
+		_, err := hq.Client.Records().Patch(t.Context(), "letterhead", id, "", api.Fields{"portal_color": "red;}"}, 0)
+		servertest.WantCode(t, err, crm.CodeInvalid)
+		branch.Sync(t, hq)
+		if brand, err := company.ReadBrand(t.Context(), branch.App()); brand.Color != "#1864ab" {
+			t.Errorf("got %+v, %v", brand, err)
+		}
+	})
+}

@@ -21,6 +21,7 @@ import (
 type InitOptions struct {
 	Settings config.Settings
 	Site     string // name of the head office site, as used in certificates and commands
+	Country  string // ISO 3166 code of that site; by default, the country of Settings.City
 	Cluster  string // cluster ID; random if empty
 
 	RecoveryKey string // the public key from keyring.NewRecoveryKey; if empty, an admin must create one
@@ -49,9 +50,9 @@ func Init(ctx context.Context, o InitOptions, env config.Env) (datadir.Identity,
 	if err := datadir.Prepare(op, dir); err != nil {
 		return datadir.Identity{}, err
 	}
-	if o.Settings.Country == "" && o.Settings.City != "" {
+	if o.Country == "" && o.Settings.City != "" {
 		if city, _, err := atlas.Find(o.Settings.City, ""); err == nil { // otherwise the admin chooses the country during setup
-			o.Settings.Country = city.Country
+			o.Country = city.Country
 		}
 	}
 	id := datadir.Identity{
@@ -61,7 +62,7 @@ func Init(ctx context.Context, o InitOptions, env config.Env) (datadir.Identity,
 		Node:      1,
 		Bootstrap: true,
 		City:      o.Settings.City,
-		Country:   o.Settings.Country,
+		Country:   o.Country,
 
 		RecoveryKey: o.RecoveryKey,
 	}

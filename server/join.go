@@ -171,7 +171,6 @@ func writeJoinedNodeFiles(s config.Settings, j auth.JoinString, resp *syncproto.
 		MasterURLs:  j.MasterURLs,
 		JoinTokenID: j.Token.ID,
 		City:        s.City,
-		Country:     s.Country,
 	}
 	if id.Role == auth.RoleMaster {
 		id.RaftAddress = s.Advertised().Raft

@@ -153,9 +153,7 @@ func openInheriting(s config.Settings, env config.Env, from inherited) (*Node, e
 		return nil, err
 	}
 	defer release()
-	if s.City == "" || s.City == id.City {
-		s.City, s.Country = id.City, cmp.Or(s.Country, id.Country)
-	}
+	s.City = cmp.Or(s.City, id.City)
 	n := &Node{id: id, settings: s, env: env, registry: prometheus.NewRegistry()}
 	n.keySync.node, n.keyChecker.node, n.gossipKeys.node, n.fleetSync.node = n, n, n, n
 	n.sealedKeys.Store = from.keys

@@ -36,7 +36,8 @@ func (n *Node) appConfig() app.Config {
 		Rand: n.env.Rand, Background: n.background, TempDir: n.settings.Dir, FollowUp: support.EmailReplies}
 	c.URL = sync.OnceValue(func() string { return ownURL(n) })
 	c.Validators = append(c.Validators, template.RenameTranslations, template.ValidateTemplates, app.ResolveLookups)
-	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo, company.ValidateCurrency, workflow.ValidateTemplateNames)
+	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo, company.ValidateColor,
+		company.ValidateCurrency, workflow.ValidateTemplateNames)
 	if n.master != nil {
 		c.SitesBehind = n.master.SitesBehind
 	}
@@ -77,7 +78,6 @@ func (n *Node) apiConfig() httpapi.Config {
 		WAN:            n.env.WAN,
 		Prober:         n.prober,
 		Web:            web.Files(),
-		PortalColor:    n.settings.Company.Color,
 		Registry:       n.registry,
 		Tracer:         n.tracer,
 		RateLimit:      n.settings.RateLimit,

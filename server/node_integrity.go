@@ -37,12 +37,9 @@ func (n *Node) verifyAudit() (audit.VerifyResult, string, error) {
 	return integrity.VerifyAudit(n.settings.Dir, n.ca, audit.VerifyOptions{})
 }
 
-// scrubbers returns the loops that scrub the node's files, or nil if scrubbing is disabled.
+// scrubbers returns the loops that scrub the node's files.
 func (n *Node) scrubbers() (loops []func(context.Context) error) {
-	if n.settings.Scrub.Every == 0 {
-		return nil
-	}
-	scrub := integrity.NewScrubbers(n.settings, n.registry, n.log())
+	scrub := integrity.NewScrubbers(n.settings, n.env.ScrubRound, n.registry, n.log())
 	loops = append(loops, scrub.Blobs(n.blobs))
 	if n.master != nil {
 		return append(loops, scrub.Database("master", n.master.Scrub, n.master.FileStats))

@@ -39,7 +39,7 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		Business:          rule.Business{SigningKey: revocationKey},
 		JoinedRaftAddress: n.id.RaftAddress, OnDemand: n.env.Hosted, GrowBytes: n.env.GrowBytes,
 
-		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.settings.Country,
+		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.id.Country,
 		Listen: masterPorts{n}.listen, Dial: n.env.Dial,
 
 		SyncAddress: n.settings.Advertised().Sync,

@@ -3,6 +3,8 @@ package company
 
 import (
 	"context"
+	"regexp"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -13,9 +15,12 @@ import (
 
 // A Brand is the public part of the default letterhead, which is the one without a site.
 type Brand struct {
-	Name string
-	Logo string // a PNG or JPEG image as a data URL; may be ""
+	Name  string
+	Logo  string // a PNG or JPEG image as a data URL; may be ""
+	Color string // of the portal, such as #1864ab; may be ""
 }
+
+var colorPattern = regexp.MustCompile(`^(#[0-9a-fA-F]{6})?$`)
 
 // ReadBrand returns the organization's brand, which anyone may see. It is empty until there is a default letterhead.
 func ReadBrand(ctx context.Context, a *app.App) (brand Brand, err error) {
@@ -27,6 +32,9 @@ func ReadBrand(ctx context.Context, a *app.App) (brand Brand, err error) {
 		brand.Name = e.TitleOf(rec)
 		if logo := rec.Value(catalog.LetterheadLogo).Str(); logoPattern.MatchString(logo) {
 			brand.Logo = logo
+		}
+		if color := rec.Value(catalog.LetterheadPortalColor).Str(); colorPattern.MatchString(color) {
+			brand.Color = color
 		}
 		return nil
 	})
@@ -48,4 +56,14 @@ func defaultLetterhead(rd *store.Reader) (*crm.Entity, *crm.Record, error) {
 		}
 	}
 	return e, nil, nil
+}
+
+// ValidateColor is an [app.Validator] that refuses a portal color that is not in hexadecimal notation.
+func ValidateColor(_ *store.Reader, req *crm.Request, _ time.Time) error {
+	for _, op := range req.Ops {
+		if op.Entity == catalog.Letterhead && !colorPattern.MatchString(op.Draft().Value(catalog.LetterheadPortalColor).Str()) {
+			return app.Invalid(field.PortalColor, "enter a color such as %s", "#1864ab")
+		}
+	}
+	return nil
 }

@@ -76,6 +76,11 @@ func (s Service) Nodes(ctx context.Context, c *app.Call, _ app.None) (out api.It
 			}
 			rd.DiscloseRefs(rec.Ref())
 			n := toAPINode(rec, members, c.App.Now())
+			if site, err := crm.SiteByName(rd.Unscoped(), n.Site); err != nil {
+				return err
+			} else if site != nil {
+				n.City = cmp.Or(n.City, site.Value(crm.SiteCity).Str())
+			}
 			n.Self = n.Node == c.App.Env().Self && n.Node != 0
 			if c.App.Env().Master {
 				if n.Enrollment, err = pendingEnrollment(rec, c.App.Now()); err != nil {

@@ -14,7 +14,7 @@ import (
 func TestConfig_Origins(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "tradepost.yaml")
-	must(t, os.WriteFile(file, []byte("dir: here\ncity: Porto\nscrub:\n  every: 24h\n"), 0o600))
+	must(t, os.WriteFile(file, []byte("dir: here\ncity: Porto\nbackup:\n  every: 6h\n"), 0o600))
 	var listing cli.Listing[agent.SettingOutput]
 	must(t, json.Unmarshal([]byte(mustRun(t, nil, "node", "config", "show", "--config", file, "-o", "json")), &listing))
 	got := map[string]agent.SettingOutput{}
@@ -23,8 +23,8 @@ func TestConfig_Origins(t *testing.T) {
 	}
 	for _, want := range []agent.SettingOutput{
 		{Key: "dir", Value: "nowhere", Origin: "$TRADEPOST_DIR"},
-		{Key: "scrub.every", Value: "24h0m0s", Origin: file + ":4"},
-		{Key: "scrub.mb_per_second", Value: 4.0, Origin: "default"},
+		{Key: "backup.every", Value: "6h0m0s", Origin: file + ":4"},
+		{Key: "backup.keep.last", Value: 4.0, Origin: "default"},
 	} {
 		if got[want.Key] != want {
 			t.Errorf("got %+v, want %+v", got[want.Key], want)

@@ -335,7 +335,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not completed a scrub of {{ $labels.db }} in 3 days"
           impact: "Corruption in rarely read records goes undetected."
-          description: "Either the node is always busy, which pauses the scrub, or the scrub rate is too low for the file size. Raise scrub.mb_per_second."
+          description: "Either the node is always busy, which pauses the scrub, or its disk is too slow for its data. Check the load and the disk, and verify the files with `tradepost node check`."
       - alert: MirrorBehind
         expr: tradepost_mirror_lag_seconds > 600
         for: 5m

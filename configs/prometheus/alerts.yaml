@@ -485,7 +485,7 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          description: Either the node is always busy, which pauses the scrub, or the scrub rate is too low for the file size. Raise scrub.mb_per_second.
+          description: Either the node is always busy, which pauses the scrub, or its disk is too slow for its data. Check the load and the disk, and verify the files with `tradepost node check`.
           impact: Corruption in rarely read records goes undetected.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#scrubold
           summary: '{{ $labels.instance }} has not completed a scrub of {{ $labels.db }} in 3 days'

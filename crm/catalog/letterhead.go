@@ -5,6 +5,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 // LetterheadLogo holds a PNG or JPEG image as a data URL (RFC 2397).
 const LetterheadLogo crm.FieldID = 89
 
+// LetterheadPortalColor is the color of the customer portal, such as #1864ab.
+const LetterheadPortalColor crm.FieldID = 291
+
 // letterhead holds the seller details that are legally required on an invoice, and the company's fiscal
 // year. A site's letterhead takes precedence over the default one, which has no site.
 func letterhead() *crm.Entity {
@@ -28,5 +31,6 @@ func letterhead() *crm.Entity {
 				options("january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november", "december")),
 			text(LetterheadLogo, "logo", "Logo"),
 			yesNo(140, "is_default", "Default", internal, indexed),
+			text(LetterheadPortalColor, "portal_color", "Portal color", maxBytes(7)),
 		}}
 }

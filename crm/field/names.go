@@ -311,6 +311,7 @@ const (
 	PlatformShifted      = "platform_shifted"
 	Points               = "points"
 	Portal               = "portal"
+	PortalColor          = "portal_color"
 	Position             = "position"
 	Postponed            = "postponed"
 	Preview              = "preview"

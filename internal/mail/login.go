@@ -73,29 +73,12 @@ func (g Grant) Token(ctx context.Context, allowed []netip.Prefix) (token *oauth2
 }
 
 // login returns s.Login, or else the login that the settings describe.
-func (s *Sender) login(ctx context.Context) (Login, error) {
+func (s *Sender) login() (Login, error) {
 	if s.User == "" {
 		return s.Login, nil
 	}
 	secret, err := readSecret(s.PasswordFile)
-	if err != nil || s.OAuth.TokenURL == "" {
-		return Login{User: s.User, Password: secret}, err
-	}
-	if token := s.token.Load(); token.Valid() {
-		return Login{User: s.User, AccessToken: token.AccessToken}, nil
-	}
-	grant := Grant{TokenURL: s.OAuth.TokenURL, ClientID: s.OAuth.ClientID, ClientSecret: secret, Scopes: s.OAuth.Scopes}
-	if s.OAuth.RefreshTokenFile != "" {
-		if grant.RefreshToken, err = readSecret(s.OAuth.RefreshTokenFile); err != nil {
-			return Login{}, err
-		}
-	}
-	token, err := grant.Token(ctx, s.AllowedNetworks)
-	if err != nil {
-		return Login{}, err
-	}
-	s.token.Store(token)
-	return Login{User: s.User, AccessToken: token.AccessToken}, nil
+	return Login{User: s.User, Password: secret}, err
 }
 
 func readSecret(file string) (string, error) {

@@ -10,19 +10,16 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/emersion/go-msgauth/dkim"
 
-	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
 func TestSend_OAuthAndDKIM(t *testing.T) {
-	var requests atomic.Int32
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if requests.Add(1); r.FormValue("client_secret") != "s3cret" || r.FormValue("refresh_token") != "refresh" {
+		if r.FormValue("client_secret") != "s3cret" || r.FormValue("refresh_token") != "refresh" {
 			http.Error(w, "internal page", http.StatusBadRequest)
 			return
 		}
@@ -36,12 +33,9 @@ func TestSend_OAuthAndDKIM(t *testing.T) {
 	sink := smtpsink.New(t, tlsConfig, false, func(user, secret string) bool { return user == "post" && secret == "Bearer access" })
 	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 	s := &Sender{AllowedNetworks: loopback, RootCAs: roots, Settings: Settings{
-		Server:       sink.Addr,
-		From:         "crm@example.com",
-		User:         "post",
-		PasswordFile: password(t, "wrong"),
-		OAuth:        OAuthSettings{TokenURL: provider.URL, ClientID: "id", RefreshTokenFile: password(t, "refresh")},
-		DKIM:         DKIMSettings{Selector: "crm", KeyFile: password(t, string(keyPEM))},
+		Server: sink.Addr,
+		From:   "crm@example.com",
+		DKIM:   DKIMSettings{Selector: "crm", KeyFile: password(t, string(keyPEM))},
 	}}
 	msg := Message{
 		To:          []string{"Ján <jan@acme.test>"},
@@ -53,10 +47,16 @@ func TestSend_OAuthAndDKIM(t *testing.T) {
 		Unsubscribe: "https://example.com/unsubscribe/x",
 		Attachments: []Attachment{{Name: "a\r\nX-Injected: 1", Type: "text/plain\r\nX-Injected: 1", Data: []byte("x")}},
 	}
-	if err := Send(t.Context(), s, msg); crm.CodeOf(err) != CodeUnavailable || strings.Contains(err.Error(), "internal page") {
+	grant := Grant{TokenURL: provider.URL, ClientID: "id", ClientSecret: "wrong", RefreshToken: "refresh"}
+	if _, err := grant.Token(t.Context(), loopback); err == nil || strings.Contains(err.Error(), "internal page") {
 		t.Errorf("wrong client secret: got %v", err)
 	}
-	s.PasswordFile = password(t, "s3cret")
+	grant.ClientSecret = "s3cret"
+	token, err := grant.Token(t.Context(), loopback)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Login = Login{User: "post", AccessToken: token.AccessToken}
 	for from, want := range map[string]int{"": 1, "Ana <ana@sales.example.com>": 1, "eve@notexample.com": 0} {
 		msg.From = from
 		if err := Send(t.Context(), s, msg); err != nil {
@@ -69,8 +69,5 @@ func TestSend_OAuthAndDKIM(t *testing.T) {
 		if err != nil || len(signatures) != want || want > 0 && signatures[0].Err != nil || bytes.Contains(raw, []byte("\nX-Injected")) {
 			t.Errorf("from %q: want %d valid signatures and no added header in\n%s", from, want, raw)
 		}
-	}
-	if n := requests.Load(); n != 2 {
-		t.Errorf("got %d token requests, want 2", n)
 	}
 }

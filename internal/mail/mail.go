@@ -24,7 +24,6 @@ import (
 
 	"github.com/emersion/go-msgauth/dkim"
 	gomail "github.com/wneessen/go-mail"
-	"golang.org/x/oauth2"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/egress"
@@ -75,8 +74,7 @@ type Sender struct {
 	AllowedNetworks []netip.Prefix // private networks that may be contacted, such as the server's
 	RootCAs         *x509.CertPool // trusted CAs for the server; nil means the system roots
 
-	token           atomic.Pointer[oauth2.Token] // cached
-	implicitTLSPort int                          // overrides the default of 465, for tests
+	implicitTLSPort int // overrides the default of 465, for tests
 }
 
 // Send delivers one email on a connection of its own. It returns the errors of [Dial] and [Conn.Send].
@@ -120,7 +118,6 @@ func Dial(ctx context.Context, s *Sender) (*Conn, error) {
 			err = unreachableError{err}
 		}
 		abort()
-		s.token.Store(nil) // it may have been revoked
 		return nil, s.unavailable(err)
 	}
 	return c, nil
@@ -261,7 +258,7 @@ func (s *Sender) connect(ctx context.Context, read *atomic.Int64) (*gomail.Clien
 	case implicitTLS:
 		options = append(options, gomail.WithSSL())
 	}
-	switch login, err := s.login(ctx); {
+	switch login, err := s.login(); {
 	case err != nil:
 		return nil, err
 	case login.AccessToken != "":

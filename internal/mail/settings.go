@@ -13,25 +13,16 @@ import (
 
 // Settings configure an SMTP server.
 type Settings struct {
-	Server       string        `yaml:"server"`        // SMTP server, such as mail.example.com:587; empty disables email
-	From         string        `yaml:"from"`          // sender address, such as "Acme <service@example.com>"
-	User         string        `yaml:"user"`          // SMTP user name; empty disables authentication
-	PasswordFile string        `yaml:"password_file"` // file with the SMTP password, or with the OAuth client secret; read for each connection
-	Plain        bool          `yaml:"plain"`         // disables TLS; allowed only for a server on the same machine
-	OAuth        OAuthSettings `yaml:"oauth"`         // authentication with XOAUTH2 instead of a password
-	DKIM         DKIMSettings  `yaml:"dkim"`          // signing of email from the domain of the sender address
+	Server       string       `yaml:"server"`        // SMTP server, such as mail.example.com:587; empty disables email
+	From         string       `yaml:"from"`          // sender address, such as "Acme <service@example.com>"
+	User         string       `yaml:"user"`          // SMTP user name; empty disables authentication
+	PasswordFile string       `yaml:"password_file"` // file with the SMTP password; read for each connection
+	Plain        bool         `yaml:"plain"`         // disables TLS; allowed only for a server on the same machine
+	DKIM         DKIMSettings `yaml:"dkim"`          // signing of email from the domain of the sender address
 
-	// address of an email-to-fax gateway, such as {number}@fax.example.com;
+	// address of a company's email-to-fax gateway, such as {number}@fax.example.com;
 	// the number has its country code and no plus sign
-	FaxGateway string `yaml:"fax_gateway"`
-}
-
-// OAuthSettings configure XOAUTH2 for an SMTP server.
-type OAuthSettings struct {
-	TokenURL         string   `yaml:"token_url"`          // the provider's token endpoint; empty disables OAuth
-	ClientID         string   `yaml:"client_id"`          // ID of the application that you registered with the provider
-	Scopes           []string `yaml:"scopes"`             // scopes to request
-	RefreshTokenFile string   `yaml:"refresh_token_file"` // file with a refresh token; empty uses the client credentials grant
+	FaxGateway string `yaml:"-"`
 }
 
 // DKIMSettings configure signatures by RFC 6376.
@@ -54,16 +45,11 @@ func (s *Settings) Validate() error {
 	if _, err := mail.ParseAddress(s.From); err != nil {
 		return fmt.Errorf("from: %q is not a valid email address", s.From)
 	}
-	_, faxErr := mail.ParseAddress(s.FaxAddress("1"))
 	switch {
 	case (s.User == "") != (s.PasswordFile == ""):
 		return errors.New("user: set both user and password_file, or neither")
-	case s.OAuth.TokenURL != "" && (!IsTokenURL(s.OAuth.TokenURL) || s.OAuth.ClientID == "" || s.User == ""):
-		return errors.New("oauth: set an https token_url, client_id, user, and password_file with the client secret")
 	case (s.DKIM.Selector == "") != (s.DKIM.KeyFile == ""):
 		return errors.New("dkim: set both selector and key_file, or neither")
-	case s.FaxGateway != "" && (faxErr != nil || !strings.Contains(s.FaxGateway, "{number}")):
-		return fmt.Errorf("fax_gateway: %q is not an address such as {number}@fax.example.com", s.FaxGateway)
 	}
 	return nil
 }

@@ -64,6 +64,7 @@ type Env struct {
 
 	GrowBytes         int           // step by which a master's files are preallocated; 0: the default of package master
 	QueuePollInterval time.Duration // how often a master looks for background work; 0: every second
+	ScrubRound        time.Duration // duration of one verification of each file; 0: a day
 
 	WrapNode func(app.Node) app.Node // wraps the master or replica below the app, so that tests can inject faults
 

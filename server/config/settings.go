@@ -44,8 +44,7 @@ type Settings struct {
 
 	Masters        []string `yaml:"masters"`        // URLs of masters, or sync addresses of masters and relays, to try besides the known ones
 	Relay          bool     `yaml:"relay"`          // makes a replica serve other replicas at its sync address
-	City           string   `yaml:"city"`           // location shown with the node
-	Country        string   `yaml:"country"`        // ISO 3166 code of the city's country
+	City           string   `yaml:"city"`           // location of the node, if not the city of its site
 	LogLevel       string   `yaml:"log_level"`      // minimum log level: `debug`, `info`, `warn` or `error`
 	LogFormat      string   `yaml:"log_format"`     // log format: `text` or `json`
 	PublicMetrics  bool     `yaml:"public_metrics"` // serve /metrics without a token
@@ -78,21 +77,12 @@ type Settings struct {
 	// default, the installed fonts
 	PDFFonts []string `yaml:"pdf_fonts"`
 
-	Scrub   Scrub          `yaml:"scrub"`   // background verification of the node's files
-	WAN     probe.Settings `yaml:"wan"`     // WAN probes to other nodes, and client locations
-	SignIn  SignIn         `yaml:"sign_in"` // user authentication and sessions
-	Company Company        `yaml:"company"` // the company that owns the cluster
+	WAN    probe.Settings `yaml:"wan"`     // WAN probes to other nodes, and client locations
+	SignIn SignIn         `yaml:"sign_in"` // user authentication and sessions
 
 	Files  s3blob.Settings `yaml:"files"`  // masters only: a bucket for file content
 	Backup backup.Settings `yaml:"backup"` // backup destination, encryption recipients and schedule; a replica uses only the target
 	Host   Host            `yaml:"host"`   // `tradepost host` only: limits of organizations, and sign-up
-}
-
-// Scrub configures the background verification of the node's files. The scrub reads in small chunks and
-// pauses while the node is busy.
-type Scrub struct {
-	Every       time.Duration `yaml:"every"`         // duration of one background verification pass over each file; 0s disables it
-	MBPerSecond int           `yaml:"mb_per_second"` // maximum read rate of the verification, per file
 }
 
 // Addresses are host:port pairs. An empty Gossip disables gossip.
@@ -118,7 +108,6 @@ func Default() Settings {
 		LogFormat: "text",
 		Backup:    backup.DefaultSettings(),
 		Traces:    Traces{Sample: 0.01},
-		Scrub:     Scrub{Every: 24 * time.Hour, MBPerSecond: 4},
 		TPM:       "/dev/tpmrm0",
 		AuditMB:   4096,
 		RateLimit: 50_000,
@@ -247,12 +236,6 @@ func (s *Settings) Validate() error {
 	if s.FileMB < 1 || s.FileMB > maxFileMB {
 		return Invalid("file_mb", "got %d; must be between 1 and %d", s.FileMB, maxFileMB)
 	}
-	if s.Scrub.Every < 0 || s.Scrub.Every > 0 && s.Scrub.Every < time.Minute {
-		return Invalid("scrub.every", "got %v; must be at least 1m, or 0s to disable the scrub", s.Scrub.Every)
-	}
-	if s.Scrub.Every > 0 && s.Scrub.MBPerSecond < 1 {
-		return Invalid("scrub.mb_per_second", "must be at least 1, got %d", s.Scrub.MBPerSecond)
-	}
 	for item, list := range map[string][]string{"egress_allow": s.EgressAllow, "trusted_proxies": s.TrustedProxies, "host.peers": s.Host.Peers} {
 		for _, text := range list {
 			if _, err := access.ParseIPRange(text); err != nil {
@@ -266,7 +249,7 @@ func (s *Settings) Validate() error {
 		}
 	}
 	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb,
-		s.validateAppearance, s.validateFiles, s.validateBackup, s.validateHost} {
+		s.validateFiles, s.validateBackup, s.validateHost} {
 		if err := check(); err != nil {
 			return err
 		}

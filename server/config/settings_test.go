@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -51,25 +50,22 @@ func TestSettings_BadInput(t *testing.T) {
 		})
 	}
 	for item, edit := range map[string]func(*config.Settings){
-		"dir":                 func(s *config.Settings) { s.Dir = "" },
-		"log_level":           func(s *config.Settings) { s.LogLevel = "loud" },
-		"log_format":          func(s *config.Settings) { s.LogFormat = "xml" },
-		"listen.http":         func(s *config.Settings) { s.Listen.HTTP = "nowhere" },
-		"advertise.raft":      func(s *config.Settings) { s.Advertise.Raft = "a:b:c" },
-		"listen.sync":         func(s *config.Settings) { s.Listen.Sync = "127.0.0.1:99999" },
-		"listen.raft":         func(s *config.Settings) { s.Listen.Raft = "127.0.0.1:-1" },
-		"mcp_writers":         func(s *config.Settings) { s.MCPWriters = []string{"*"} },
-		"trusted_proxies":     func(s *config.Settings) { s.TrustedProxies = []string{"proxy.example"} },
-		"egress_allow":        func(s *config.Settings) { s.EgressAllow = []string{"lan"} },
-		"rate_limit":          func(s *config.Settings) { s.RateLimit = 5 },
-		"company.color":       func(s *config.Settings) { s.Company.Color = "red;}" },
-		"url":                 func(s *config.Settings) { s.URL = "lisbon.example.com" },
-		"host.mail: server":   func(s *config.Settings) { s.URL, s.Host.Mail.Server = "https://a", "mail" },
-		"tpm":                 func(s *config.Settings) { s.TPM = "no" },
-		"audit_mb":            func(s *config.Settings) { s.AuditMB = 5 },
-		"file_mb":             func(s *config.Settings) { s.FileMB = 5000 },
-		"scrub.every":         func(s *config.Settings) { s.Scrub.Every = time.Second },
-		"scrub.mb_per_second": func(s *config.Settings) { s.Scrub.MBPerSecond = 0 },
+		"dir":               func(s *config.Settings) { s.Dir = "" },
+		"log_level":         func(s *config.Settings) { s.LogLevel = "loud" },
+		"log_format":        func(s *config.Settings) { s.LogFormat = "xml" },
+		"listen.http":       func(s *config.Settings) { s.Listen.HTTP = "nowhere" },
+		"advertise.raft":    func(s *config.Settings) { s.Advertise.Raft = "a:b:c" },
+		"listen.sync":       func(s *config.Settings) { s.Listen.Sync = "127.0.0.1:99999" },
+		"listen.raft":       func(s *config.Settings) { s.Listen.Raft = "127.0.0.1:-1" },
+		"mcp_writers":       func(s *config.Settings) { s.MCPWriters = []string{"*"} },
+		"trusted_proxies":   func(s *config.Settings) { s.TrustedProxies = []string{"proxy.example"} },
+		"egress_allow":      func(s *config.Settings) { s.EgressAllow = []string{"lan"} },
+		"rate_limit":        func(s *config.Settings) { s.RateLimit = 5 },
+		"url":               func(s *config.Settings) { s.URL = "lisbon.example.com" },
+		"host.mail: server": func(s *config.Settings) { s.URL, s.Host.Mail.Server = "https://a", "mail" },
+		"tpm":               func(s *config.Settings) { s.TPM = "no" },
+		"audit_mb":          func(s *config.Settings) { s.AuditMB = 5 },
+		"file_mb":           func(s *config.Settings) { s.FileMB = 5000 },
 	} {
 		s := config.Default()
 		edit(&s)
@@ -81,7 +77,7 @@ func TestSettings_BadInput(t *testing.T) {
 
 func TestSettings_Precedence(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "settings.yaml")
-	if err := os.WriteFile(path, []byte("city: Oslo\ncountry: NO\n"), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte("city: Oslo\nfile_mb: 7\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s := config.Default()
@@ -89,7 +85,7 @@ func TestSettings_Precedence(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.LoadEnv(func(name string) (string, bool) { return "Bergen", name == "TRADEPOST_CITY" })
-	if s.City != "Bergen" || s.Country != "NO" || s.LogFormat != "text" {
+	if s.City != "Bergen" || s.FileMB != 7 || s.LogFormat != "text" {
 		t.Fatalf("environment over file over default: %+v", s)
 	}
 }

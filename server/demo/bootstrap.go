@@ -79,7 +79,8 @@ func (c *Cluster) startMasters(ctx context.Context, locations []wan.Site) error 
 			}
 			continue
 		}
-		if _, err := server.Init(ctx, server.InitOptions{Settings: m.settings, Site: headOfficeSite}, m.env(m.host)); err != nil {
+		first := server.InitOptions{Settings: m.settings, Site: headOfficeSite, Country: m.Location.Country}
+		if _, err := server.Init(ctx, first, m.env(m.host)); err != nil {
 			return err
 		}
 		if err := c.startAndAwaitReady(ctx, m); err != nil {

@@ -175,7 +175,7 @@ func (c *Cluster) addMember(name string, role auth.Role, site string, location w
 func (c *Cluster) memberSettings(m *Member, n int) config.Settings {
 	s := config.Default()
 	s.EgressAllow = []string{"127.0.0.1"} // so that a developer can try webhooks with a local receiver
-	s.Dir, s.City, s.Country = filepath.Join(c.dir, m.Name), m.Location.City, m.Location.Country
+	s.Dir, s.City = filepath.Join(c.dir, m.Name), m.Location.City
 	s.Listen = config.Addresses{HTTP: m.Name + wanHTTPPort}
 	s.WAN.Every = c.opts.ProbeInterval
 	s.BehindProxy = c.opts.Virtual // no TLS is needed: all clients are in this process

@@ -87,8 +87,7 @@ type Config struct {
 
 	Tunnels *tunnel.Listener // accepts replicas that cannot reach the sync port; may be nil
 
-	Web         fs.FS  // the web app's files; nil: no web app
-	PortalColor string // the customer portal's color, such as #1864ab; "": the default
+	Web fs.FS // the web app's files; nil: no web app
 
 	Registry          *prometheus.Registry // the node's metrics registry; New adds the metrics of the server and of App
 	Tracer            *tracing.Tracer      // nil: tracing is disabled

@@ -52,7 +52,7 @@ func (s *Server) aboutPortal(ctx context.Context) (api.PortalInfo, error) {
 	if err != nil { // customers can still sign in
 		s.log.WarnContext(ctx, "failed to read the portal's forms", "error", err)
 	}
-	return api.PortalInfo{Help: help, Company: brand.Name, Logo: brand.Logo, Color: s.cfg.PortalColor, Mail: s.hasMail(ctx, mail.SignIn)}, nil
+	return api.PortalInfo{Help: help, Company: brand.Name, Logo: brand.Logo, Color: brand.Color, Mail: s.hasMail(ctx, mail.SignIn)}, nil
 }
 
 // customerSessions signs the customers of the portal in and out.

@@ -1,6 +1,7 @@
 package integrity
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -28,6 +29,8 @@ const (
 	// than maxScrubDelay.
 	busyCommitsPerSecond = 50
 	maxScrubDelay        = time.Hour
+	// maxScrubBytesPerSecond allows a round over 2.6 TiB in a day. Smaller files are read more slowly.
+	maxScrubBytesPerSecond = 32 << 20
 	// scrubSaveInterval is how often the position in the current round is saved.
 	scrubSaveInterval = 5 * time.Minute
 )
@@ -130,16 +133,17 @@ type ScrubStep func(ctx context.Context, from []byte, budget int) (next []byte, 
 // Scrubbers creates the loops that verify a node's files in repeated rounds. Each runs until its context ends.
 type Scrubbers struct {
 	settings config.Settings
+	round    time.Duration
 	log      *slog.Logger
 	roundEnd *prometheus.GaugeVec
 }
 
-// NewScrubbers registers the scrubbers' metric. s.Scrub.Every must be positive.
-func NewScrubbers(s config.Settings, registry prometheus.Registerer, log *slog.Logger) *Scrubbers {
+// NewScrubbers registers the scrubbers' metric. round is the duration of a round; 0 means a day.
+func NewScrubbers(s config.Settings, round time.Duration, registry prometheus.Registerer, log *slog.Logger) *Scrubbers {
 	roundEnd := meter.Gauges("scrub_round_timestamp_seconds",
 		"Unix time when the last scrub round completed, or when scrubbing started if none has.", "db")
 	registry.MustRegister(roundEnd)
-	return &Scrubbers{s, log, roundEnd}
+	return &Scrubbers{s, cmp.Or(round, 24*time.Hour), log, roundEnd}
 }
 
 // Database returns the loop for a database. name labels its metric and names its position file.
@@ -157,8 +161,8 @@ func (s *Scrubbers) Blobs(blobs *blobsync.Replicator) func(context.Context) erro
 func (s *Scrubbers) newScrubber(name string) *scrubber {
 	return &scrubber{
 		fileName:          name,
-		roundDuration:     s.settings.Scrub.Every,
-		maxBytesPerSecond: int64(s.settings.Scrub.MBPerSecond) << 20,
+		roundDuration:     s.round,
+		maxBytesPerSecond: maxScrubBytesPerSecond,
 		positionFile:      s.settings.DataPath(name + ".scrub"),
 		log:               s.log,
 		roundEndGauge:     s.roundEnd.WithLabelValues(name),

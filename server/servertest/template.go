@@ -30,10 +30,10 @@ type templateFile struct {
 
 // A templateKey is the part of a configuration that a new cluster stores.
 type templateKey struct {
-	seed          *Seed
-	createdAt     time.Time
-	city, country string
-	protocol      uint16
+	seed      *Seed
+	createdAt time.Time
+	city      string
+	protocol  uint16
 }
 
 // A Seed is data that many tests start with. Fill creates it once, and each test gets a copy.
@@ -50,7 +50,7 @@ func (seed *Seed) NewMaster(t testing.TB, options ...Option) *Node {
 func startFromTemplate(t testing.TB, s config.Settings, env config.Env, seed *Seed) *Node {
 	t.Helper()
 	createdAt := env.Now().UTC().Truncate(10 * time.Minute).Add(-time.Minute)
-	for name, file := range template(t, templateKey{seed, createdAt, s.City, s.Country, env.Protocol}) {
+	for name, file := range template(t, templateKey{seed, createdAt, s.City, env.Protocol}) {
 		path := s.Path(name)
 		Must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, file.data, file.mode)))
 		Must(t, os.Truncate(path, file.size))
@@ -69,7 +69,7 @@ func template(t testing.TB, key templateKey) map[string]templateFile {
 		return files
 	}
 	n := InitMaster(t, WithClock(NewClock(key.createdAt)), func(s *config.Settings, env *config.Env) {
-		s.City, s.Country, env.Protocol = key.city, key.country, key.protocol
+		s.City, env.Protocol = key.city, key.protocol
 	})
 	if key.seed != nil {
 		key.seed.Fill(t, n)

@@ -59,7 +59,6 @@ func newNode(t *testing.T, issuer string) string {
 	s := config.Default()
 	s.Dir = filepath.Join(t.TempDir(), "node")
 	s.Listen = config.Addresses{Sync: "127.0.0.1:0", Raft: testport.Reserve(t), HTTP: "127.0.0.1:0"}
-	s.Scrub.Every = 0
 	s.EgressAllow = []string{"127.0.0.1"}
 	s.SignIn.OpenID = []config.OpenID{{Name: "test", Label: "Test", Issuer: issuer, ClientID: "tradepost", SecretFile: secret}}
 	env := config.Env{Logger: slog.New(slog.DiscardHandler)}

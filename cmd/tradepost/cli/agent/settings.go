@@ -44,7 +44,6 @@ var stringSettingFlags = []stringSettingFlag{
 	{"advertise-raft", "address to advertise for --raft", func(s *config.Settings) *string { return &s.Advertise.Raft }},
 	{"advertise-gossip", "address to advertise for --gossip", func(s *config.Settings) *string { return &s.Advertise.Gossip }},
 	{"city", "city of the node; init also gives the first site this city and its country", func(s *config.Settings) *string { return &s.City }},
-	{"country", "ISO 3166 country code of the node, for display", func(s *config.Settings) *string { return &s.Country }},
 	{"log-level", "log level: debug, info, warn or error", func(s *config.Settings) *string { return &s.LogLevel }},
 	{"log-format", "log format: text or json", func(s *config.Settings) *string { return &s.LogFormat }},
 }
