@@ -6,7 +6,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 var membershipCommands = map[crm.EntityID]string{
 	crm.EntityNode: "`tradepost node remove`, `tradepost node approve` for a URL, " +
 		"`tradepost node set` for roles, or `tradepost plan` for rollouts",
-	crm.EntitySite: "`tradepost site add`, `tradepost site update`, `tradepost site lease`, `tradepost site remove`, " +
+	crm.EntitySite: "`tradepost site add`, `tradepost site update`, `tradepost site remove`, " +
 		"`tradepost territory grant` or `tradepost territory revoke`",
 	crm.EntityTerritory: "`tradepost territory add` or `tradepost territory rename`",
 	crm.EntityJoinToken: "`tradepost node add` or `tradepost node remove`",

@@ -148,7 +148,7 @@ func TestUnreachable(t *testing.T) {
 		t.Errorf("want the hint exactly once:\n%s", r.stderr)
 	}
 	r = tradepost(t, nil, "", "org", "list", "--addr", "127.0.0.1:1")
-	if !strings.Contains(r.stderr, "tradepost host") || strings.Contains(r.stderr, "tradepost serve") {
+	if !strings.Contains(r.stderr, "tradepost org serve") || strings.Contains(r.stderr, "tradepost serve") {
 		t.Errorf("want the hint for a host:\n%s", r.stderr)
 	}
 	d := newTestNode(t)

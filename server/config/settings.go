@@ -82,7 +82,7 @@ type Settings struct {
 
 	Files  s3blob.Settings `yaml:"files"`  // masters only: a bucket for file content
 	Backup backup.Settings `yaml:"backup"` // backup destination, encryption recipients and schedule; a replica uses only the target
-	Host   Host            `yaml:"host"`   // `tradepost host` only: limits of organizations, and sign-up
+	Host   Host            `yaml:"host"`   // `tradepost org serve` only: limits of organizations, and sign-up
 }
 
 // Addresses are host:port pairs. An empty Gossip disables gossip.

@@ -10,7 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server"
 )
 
-// A Host is a `tradepost host` process with default settings.
+// A Host is a `tradepost org serve` process with default settings.
 type Host struct {
 	*Process
 	Operator *client.Client // has the host's own address and token; set by Start
@@ -22,7 +22,7 @@ func NewHost(bin, base string) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.verb = "host"
+	p.verb = "org serve"
 	p.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, p.httpAddr)
 	}}}

@@ -87,7 +87,7 @@ func (p *Process) Start() (err error) {
 	if p.logOffset, err = p.log.Seek(0, io.SeekEnd); err != nil {
 		return err
 	}
-	p.cmd = p.command(context.Background(), append([]string{cmp.Or(p.verb, "serve")}, p.args...)...)
+	p.cmd = p.command(context.Background(), append(strings.Fields(cmp.Or(p.verb, "serve")), p.args...)...)
 	p.cmd.Stdout, p.cmd.Stderr = p.log, p.log
 	if err := p.cmd.Start(); err != nil {
 		return err

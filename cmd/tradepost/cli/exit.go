@@ -60,7 +60,7 @@ var HintsByCode = map[crm.Code]string{
 const unreachableHint = "select a node with --addr, TRADEPOST_ADDR or `tradepost context use`, or start one with `tradepost serve`"
 
 // unreachableHostHint is the hint for a host that does not respond to a `tradepost org` command.
-const unreachableHostHint = "check that `tradepost host` is running at this address; " +
+const unreachableHostHint = "check that `tradepost org serve` is running at this address; " +
 	"the command may have taken effect, so check `tradepost org list` before you repeat it"
 
 // ExitCode returns the exit code of a command that ended with err.

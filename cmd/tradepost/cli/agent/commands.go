@@ -10,7 +10,7 @@ import (
 
 // Commands returns the top-level commands of this package, except for [DevCommand].
 func Commands(c *cli.Env) []*cobra.Command {
-	return []*cobra.Command{initCommand(c), joinCommand(c), serveCommand(c), hostCommand(c), orgCommand(c), doctorCommand(c), backupCommand(c)}
+	return []*cobra.Command{initCommand(c), joinCommand(c), serveCommand(c), orgCommand(c), doctorCommand(c), backupCommand(c)}
 }
 
 // DevCommand returns "tradepost dev".

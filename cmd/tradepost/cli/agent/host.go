@@ -12,16 +12,16 @@ import (
 	"github.com/tradepost-crm/tradepost/server/reload"
 )
 
-func hostCommand(c *cli.Env) *cobra.Command {
+func orgServe(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
 	cmd := &cobra.Command{
-		Use:   "host",
+		Use:   "serve",
 		Short: "Run a host for many organizations",
 		Long: `Serve many organizations from one process until it receives SIGTERM or SIGINT. Each has its
-own subdomain of --url, and its own data, keys and users. Manage them with
-"tradepost org". Settings are read as for "tradepost serve". See docs/operations/hosting.md.`,
-		Example: `  tradepost host
-  tradepost host --config /etc/tradepost/tradepost.yaml`,
+own subdomain of --url, and its own data, keys and users. Manage them with the other
+"org" commands. Settings are read as for "tradepost serve". See docs/operations/hosting.md.`,
+		Example: `  tradepost org serve
+  tradepost org serve --config /etc/tradepost/tradepost.yaml`,
 		Args: cli.WantArgs(),
 	}
 	sf.register(cmd, "gossip", "advertise-gossip", "relay")

@@ -20,10 +20,10 @@ import (
 )
 
 func orgCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "org", Short: "Manage the organizations of a host",
-		Long: `Manage the organizations of a host. These commands need the host's own address and the
+	return cli.CommandGroup(&cobra.Command{Use: "org", Short: "Host and manage many organizations",
+		Long: `Run a host, and manage its organizations. That needs the host's own address and the
 admin.token in its directory. See docs/operations/hosting.md.`},
-		orgCreate(c), orgList(c), orgEdit(c), orgInvite(c), orgReplicate(c), orgExport(c), orgDelete(c),
+		orgServe(c), orgCreate(c), orgList(c), orgEdit(c), orgInvite(c), orgReplicate(c), orgExport(c), orgDelete(c),
 		orgAction(c, "suspend", "Stop serving an organization, and keep its data", "suspended", client.Orgs.Suspend),
 		orgAction(c, "resume", "Serve a suspended or failed organization again, or cancel its move", "resumed", client.Orgs.Resume),
 		cli.CommandGroup(&cobra.Command{Use: "move", Short: "Move an organization between a host and its own server"}, orgMoveOut(c), orgMoveIn(c)))

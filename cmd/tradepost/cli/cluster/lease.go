@@ -20,7 +20,7 @@ func nodeLease(c *cli.Env) *cobra.Command {
 		Short: "Extend the lease of an offline replica",
 		Long: `Extend the lease of an offline replica by phone. The branch reads out the lease ID from
 "tradepost status" or the web app, head office issues a code for it, and the branch
-enters the code. To change a site's normal lease, use "tradepost site lease".`,
+enters the code. To change a site's normal lease, use "tradepost site update --lease".`,
 	}, leaseIssueCode(c), leaseExtend(c))
 }
 

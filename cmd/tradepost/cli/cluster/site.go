@@ -19,7 +19,7 @@ func siteCommand(c *cli.Env) *cobra.Command {
 		Short: "Manage sites",
 		Long: `Manage sites. A site is a location where users work, such as a branch office. Run
 commands that change sites against a master.`,
-	}, siteAdd(c), siteUpdate(c), siteRemove(c), siteLease(c),
+	}, siteAdd(c), siteUpdate(c), siteRemove(c),
 		cli.ListCommand(c, "site", "List sites", "name", "city", "country", "language", "home_territory", "territories", "lease_hours", "time_zone",
 			"file_cache_mb", "file_rate_kbps", "delegated_roles"))
 }
@@ -88,6 +88,10 @@ by which they sort lists, and apply no other edits until they are done.
 A site downloads all files of its territories in the background. With --file-cache-mb, it
 downloads a file only when someone opens it, so other files are not available offline.
 
+The offline lease is how long users can edit while the site is offline: 1h to 60d, and
+30d by default. The site is then read-only for the same time again, and then locked. A
+site that is already offline keeps its lease; extend it with "tradepost node lease".
+
 With --signin-for, every user who may sign in at one of the listed sites may also sign in
 at this site, which then stores their credentials. A relay needs this for each site that
 it serves.
@@ -95,12 +99,14 @@ it serves.
 With --delegated-roles, the site's users who have the role manager may add users with those
 roles, and change the roles of such users, reset their passwords and deactivate them.`,
 		Example: `  tradepost site update stockholm --country SE --language sv
+  tradepost site update lisbon --lease 45d
   tradepost site update aurora --file-cache-mb 500 --file-rate-kbps 32
   tradepost site update singapore --signin-for sydney,auckland
   tradepost site update lisbon --delegated-roles sales,service,billing`,
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 	}
 	settings := settingsFlags(c, cmd)
+	lease := cmd.Flags().String("lease", "", "how long the site accepts edits while offline, such as 12h or 45d")
 	signInFor := cmd.Flags().StringSlice("signin-for", nil, "sites whose users may also sign in at this site (replaces the current list)")
 	delegated := cmd.Flags().StringSlice("delegated-roles", nil, "roles that the site's managers may assign (replaces the current list)")
 	c.CompleteFlagFromNode(cmd, "delegated-roles", cli.CompleteFieldValues("permission", "role"))
@@ -114,9 +120,15 @@ roles, and change the roles of such users, reset their passwords and deactivate 
 		if cmd.Flags().Changed("delegated-roles") {
 			change.DelegatedRoles = delegated
 		}
+		if hours, ok := parseHours(*lease); ok {
+			change.LeaseHours = &hours
+		} else if cmd.Flags().Changed("lease") {
+			return cli.UsageError("--lease", "use a whole number of hours or days, such as 12h or 45d")
+		}
 		if change.SiteSettings == (api.SiteSettings{}) {
 			return cli.UsageError("site update",
-				"pass --city, --country, --language, --time-zone, --default-territory, --file-cache-mb, --file-rate-kbps, --delegated-roles or --signin-for")
+				"pass --city, --country, --language, --time-zone, --default-territory, --lease, "+
+					"--file-cache-mb, --file-rate-kbps, --delegated-roles or --signin-for")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.Sites().Update(ctx, args[0], change, w)
@@ -150,34 +162,6 @@ command against a master.`,
 			return cli.PrintDone(c, "removed site", args[0])
 		}),
 	}
-}
-
-func siteLease(c *cli.Env) *cobra.Command {
-	var wait cli.WaitFlag
-	cmd := &cobra.Command{
-		Use:   "lease SITE DURATION",
-		Short: "Set how long a site can accept edits while offline",
-		Long: `Set a site's offline lease: how long its users can edit while the site is offline, from
-1h to 60d. The default is 30d. After the lease expires, the site is read-only for the
-same time again, and then locked. Run this command against a master. A site that is
-already offline keeps its lease; see "tradepost node lease" to extend it. See
-docs/administration/security.md for the trade-off.`,
-		Example: `  tradepost site lease lisbon 45d
-  tradepost site lease kiosk 12h`,
-		Args:              cli.WantArgs("SITE", "DURATION"),
-		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
-	}
-	wait.Register(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		hours, ok := parseHours(args[1])
-		if !ok {
-			return cli.UsageError("site lease", "DURATION must be a whole number of hours or days, such as 12h or 45d")
-		}
-		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			return cl.Sites().Update(ctx, args[0], api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: &hours}}, w)
-		})
-	}
-	return cmd
 }
 
 // parseHours converts a duration such as 12h or 45d to hours.
