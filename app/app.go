@@ -32,6 +32,8 @@ type Config struct {
 	Master bool       // the node is a master, and so holds all records
 	// URL returns the URL at which users reach this node, or "" if it is unknown. It may be nil.
 	URL func() string
+	// UsesWebCA reports whether only the company's browsers trust this node's certificate. It may be nil.
+	UsesWebCA func() bool
 	// CheckActor returns an error if the actor has lost access by a change that the node has yet to apply. It may be nil.
 	CheckActor func(actor string) error
 	// CheckLease returns an error while the node may not accept edits because its offline lease has expired.
@@ -103,7 +105,8 @@ func (a *App) NewID() crm.RecordID { return crm.NewRecordID(a.cfg.Now(), a.cfg.R
 // Env returns the dependencies that use cases may access directly.
 func (a *App) Env() Env {
 	c := &a.cfg
-	return Env{Self: c.Self, Site: c.Site, Master: c.Master, URL: c.URL, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit,
+	return Env{Self: c.Self, Site: c.Site, Master: c.Master, URL: c.URL, UsesWebCA: c.UsesWebCA,
+		Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit,
 		Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
 		Background: c.Background, TempDir: c.TempDir, Blobs: c.Blobs, MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
 }
@@ -115,6 +118,7 @@ type Env struct {
 	Site      string
 	Master    bool
 	URL       func() string     // never nil; links use [URLs]
+	UsesWebCA func() bool       // may be nil
 	Keys      *keyring.Keeper   // never nil
 	Audit     *audit.Log        // may be nil
 	Anomalies *anomaly.Detector // may be nil

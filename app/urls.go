@@ -12,8 +12,9 @@ import (
 // URLs chooses the start of each link that a node creates. It never uses the host of a request, which whoever asks
 // for a password reset could choose. Each result is "" if no URL is known.
 type URLs struct {
-	Node  string // this node's URL
-	fleet discovery.Fleet
+	Node     string // this node's URL
+	isPublic bool
+	fleet    discovery.Fleet
 }
 
 // URLs reads the URLs from the local node records.
@@ -28,6 +29,7 @@ func (a *App) URLs(ctx context.Context) (u URLs, err error) {
 // URLsOf is like [App.URLs], within an unscoped read.
 func URLsOf(rd *store.Reader, env Env) (u URLs, err error) {
 	u.Node = env.URL()
+	u.isPublic = nodeurl.HasPublicName(u.Node) && (env.UsesWebCA == nil || !env.UsesWebCA())
 	u.fleet, err = discovery.Read(rd)
 	for i, n := range u.fleet.Nodes {
 		if n.Node == env.Self { // the record follows a changed setting with a delay
@@ -46,11 +48,11 @@ func (u URLs) ForSite(site string) string { return cmp.Or(u.fleet.BranchURL(site
 // Local returns the URL for the users of this node: its own, or else that of head office.
 func (u URLs) Local() string { return cmp.Or(u.Node, u.HeadOffice()) }
 
-// Public returns the URL for customers and outside services: this node's if it has a public name, and otherwise that
-// of head office. In a cluster on one machine, every node uses its own.
+// Public returns the URL for customers and outside services: this node's if it has a public name and certificate, and
+// otherwise that of head office. In a cluster on one machine, every node uses its own.
 func (u URLs) Public() string {
 	headOffice := u.HeadOffice()
-	if nodeurl.HasPublicName(u.Node) || nodeurl.IsLoopback(headOffice) || headOffice == "" {
+	if u.isPublic || nodeurl.IsLoopback(headOffice) || headOffice == "" {
 		return u.Local()
 	}
 	return headOffice

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
@@ -34,7 +35,9 @@ func (n *Node) appConfig() app.Config {
 		Blobs: n.blobs, MaxFileBytes: int64(n.settings.FileMB) << 20, Hook: n.plugins.BeforeWrite, Keys: n.keys,
 		Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailConfig(), Logger: n.env.Logger, Now: n.env.Now,
 		Rand: n.env.Rand, Background: n.background, TempDir: n.settings.Dir, FollowUp: support.EmailReplies}
-	c.URL = sync.OnceValue(func() string { return ownURL(n) })
+	configured := sync.OnceValue(func() string { return ownURL(n) })
+	c.URL = func() string { return cmp.Or(n.commands.url.approved(), configured()) }
+	c.UsesWebCA = func() bool { return n.listener.UsesWebCA() }
 	c.Validators = append(c.Validators, template.RenameTranslations, template.ValidateTemplates, app.ResolveLookups)
 	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo, company.ValidateColor,
 		company.ValidateCurrency, workflow.ValidateTemplateNames)

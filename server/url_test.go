@@ -99,6 +99,7 @@ func TestURL_OfABranchNeedsApproval(t *testing.T) {
 		awaitProblem(true)
 		branch.Create(t, "account", api.Fields{"name": "Still working"})
 		wantInvitation(t, hq, user, privateBranch)
+		wantInvitation(t, branch, user, privateBranch)
 		must(t, approve(moved))
 		wantInvitation(t, hq, user, moved)
 		awaitProblem(false)

@@ -19,6 +19,14 @@ type urlRequest struct {
 	sentFor crm.Version // of the record, so that a rejected request is not repeated forever
 }
 
+// approved returns the URL that stays in use while a request waits, or "" if none does.
+func (u *urlRequest) approved() string {
+	if p := u.problem.Load(); p != nil {
+		return p.Params["approved"]
+	}
+	return ""
+}
+
 // update compares the node's record with its settings. Only one goroutine may call it.
 func (u *urlRequest) update(ctx context.Context, n *Node, record discovery.Node, version crm.Version) error {
 	url := n.settings.NodeURL()
@@ -26,7 +34,7 @@ func (u *urlRequest) update(ctx context.Context, n *Node, record discovery.Node,
 		url = ""
 		u.problem.Store(nil)
 	} else {
-		u.problem.Store(&api.NodeProblem{Code: codeURLUnapproved, Params: map[string]string{"url": url},
+		u.problem.Store(&api.NodeProblem{Code: codeURLUnapproved, Params: map[string]string{"url": url, "approved": record.URL},
 			Message: "Head office has not approved this node's URL " + url + ", so links do not lead to it",
 			Remedy:  fmt.Sprintf("Run `tradepost node approve %d` against a master.", record.Node)})
 	}

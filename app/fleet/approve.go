@@ -1,9 +1,12 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/webca"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -29,6 +32,14 @@ func approveURL(ctx context.Context, c *app.Call, node Node, url string) error {
 		return err
 	}
 	op, err := fleet.ApproveURLOp(n, version, url)
+	if err != nil {
+		return err
+	}
+	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) error {
+		policy, err := webca.ReadPolicy(rd.Reader)
+		policy.Nodes = slices.DeleteFunc(policy.Nodes, func(other webca.Node) bool { return other.ID == n.Node })
+		return cmp.Or(err, policy.CheckURL(url, n.Site, false))
+	})
 	if err == nil {
 		_, err = c.Commit(ctx, crm.Request{Intent: "node.approve", Ops: []crm.Op{op}})
 	}

@@ -147,6 +147,15 @@ func (l *Listener) issued(name string) (cert *tls.Certificate) {
 	return cert
 }
 
+// UsesWebCA reports whether the certificate for the node's URL is from the web CA. It returns false if l is nil.
+func (l *Listener) UsesWebCA() bool {
+	if l == nil || len(l.renewers) == 0 {
+		return false
+	}
+	name, last := webca.Host(l.Settings.URL), l.renewers[len(l.renewers)-1]
+	return last.source == config.TLSClusterCA && l.issued(name) == last.state(name).cert
+}
+
 // FirstToExpire returns the certificate in use that expires first. It returns nil if there is none, or if l is nil.
 func (l *Listener) FirstToExpire() (first *x509.Certificate) {
 	if l == nil {

@@ -128,6 +128,7 @@ Its encryption keys were rotated. Values will be re-encrypted within an hour. Ne
   1. Have all users set a new password. The hashes on the disk can be cracked offline.
   2. Send this list to your data protection officer. A breach report may be due within 72 hours.
   3. Review the activity that preceded the theft: run tradepost audit query --node %d on a master.
+  4. Give its replacement another URL. Its web certificate stays valid until it expires.
 `, held.Node)
 	}
 }
