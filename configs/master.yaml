@@ -28,7 +28,7 @@ sign_in:                # user sign-in; see docs/administration/authentication.m
   idle_timeout: 30m     # session idle timeout
   max_age: 12h          # maximum session lifetime
   openid: []            # OpenID Connect identity providers
-url: ""         # public URL of this node, e.g. https://hq.example.com; optional, for links in emails
+url: ""         # public URL of this node, e.g. https://hq.example.com; see docs/operations/urls.md
 files:                  # see docs/operations/files.md
   bucket: ""            # e.g. s3://bucket/prefix?endpoint=https://s3.example.com; empty: the data directory
   credentials_file: ""  # e.g. ~/.aws/credentials

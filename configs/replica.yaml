@@ -30,6 +30,6 @@ sign_in:                # user sign-in; see docs/administration/authentication.m
   idle_timeout: 30m     # session idle timeout
   max_age: 12h          # maximum session lifetime
   openid: []            # OpenID Connect identity providers
-url: ""         # public URL of this node, e.g. https://lisbon.example.com; optional, for links in emails
+url: ""         # public URL of this node, e.g. https://lisbon.example.com; see docs/operations/urls.md
 backup:                 # see docs/operations/second-copy.md
   target: ""            # directory on a USB disk or NAS for a second copy of unsent work

@@ -25,10 +25,10 @@ import (
 
 // TestOperator checks the JSON output of masterOnlyCommands, and TestEveryListHasJSON checks the rest.
 var masterOnlyCommands = []string{
-	"operator autopilot get",
-	"operator gossip list",
+	"operator autopilot",
+
 	"operator recovery list",
-	"operator upgrade status", "operator upgrade check",
+	"operator upgrade status",
 	"export mirror status",
 }
 
@@ -51,11 +51,10 @@ func TestOperator(t *testing.T) {
 		want string
 	}{
 		{"node list --detailed-exitcode", cli.ExitOK, "1 of 1 voter in sync, failure tolerance 0"},
-		{"operator autopilot set --stabilization 42s", cli.ExitOK, "42s"},
-		{"operator autopilot set --max-trailing 777", cli.ExitOK, "42s"},
-		{"operator autopilot set --min-quorum 1", cli.ExitUsage, "min_quorum"},
-		{"operator autopilot set", cli.ExitUsage, "no settings to update"},
-		{"operator autopilot get", cli.ExitOK, "777"},
+		{"operator autopilot --stabilization 42s", cli.ExitOK, "42s"},
+		{"operator autopilot --max-trailing 777", cli.ExitOK, "42s"},
+		{"operator autopilot --min-quorum 1", cli.ExitUsage, "min_quorum"},
+		{"operator autopilot", cli.ExitOK, "777"},
 		{"node promote 1", cli.ExitOK, "promoted"},
 		{"node demote 1 --yes", cli.ExitFailed, "lose their quorum"},
 		{"node demote 7", cli.ExitFailed, "no such node"},
@@ -70,9 +69,8 @@ func TestOperator(t *testing.T) {
 			t.Errorf("%s: want exit %d and %q, got %+v", step.line, step.exit, step.want, r)
 		}
 	}
-	tradepost(t, d, "", "operator", "gossip", "rotate") // may fail if the cluster's first key rotation is still in progress
-	wantContains(t, mustRun(t, d, "operator", "gossip", "list"), "primary", "installed")
-	wantContains(t, tradepost(t, d, "", "operator", "gossip", "rotate").stderr, "already in progress")
+	mustRun(t, d, "operator", "key", "rotate")
+	wantContains(t, mustRun(t, d, "operator", "key", "status"), "primary", "installed")
 	if first, second := mustRun(t, d, "operator", "cert", "rotate"), mustRun(t, d, "operator", "cert", "rotate"); first == second {
 		t.Errorf("two rotations gave the same certificate:\n%s", first)
 	}

@@ -54,7 +54,8 @@ func (f Fleet) Nearest(q Query, hints map[crm.NodeID]Hint) []Endpoint {
 		if q.SignInSites != nil && !f.admitsUsersOf(n, q.SignInSites...) {
 			continue
 		}
-		e := Endpoint{Node: n.Node, Site: n.Site, URL: n.urlFrom(queriedNode), Master: n.Master, Local: n.Site == cmp.Or(q.Site, queriedNode.Site),
+		e := Endpoint{Node: n.Node, Site: n.Site, URL: n.urlFrom(queriedNode), Master: n.Master,
+			Local:   n.Site == cmp.Or(q.Site, queriedNode.Site),
 			Standby: !n.Services[q.Role].ReceivesClient(q.Key), LastError: hints[n.Node].LastError}
 		if !e.Local {
 			e.RTTMillis = float64(max(hints[n.Node].RTT, 0).Microseconds()) / 1000

@@ -11,19 +11,26 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func keyCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "key", Short: "Manage field encryption keys and the recovery key"}, keyStatus(c), keyRotate(c))
+	return cli.CommandGroup(&cobra.Command{Use: "key", Short: "Manage the keys for encrypted fields, gossip and recovery"},
+		keyStatus(c), keyRotate(c))
 }
 
 type keysOutput struct {
 	SchemaVersion int `json:"schema_version"`
 	api.KeyringStatus
+	Gossip []api.GossipKey `json:"gossip"`
 }
 
-func printKeys(c *cli.Env, k api.KeyringStatus) error {
-	return c.Print(keysOutput{cli.SchemaVersion, k}, func(w io.Writer) {
+func printKeys(ctx context.Context, c *cli.Env, cl *client.Client, k api.KeyringStatus) error {
+	gossip, err := cl.Gossip().Status(ctx)
+	if err != nil {
+		return err
+	}
+	return c.Print(keysOutput{cli.SchemaVersion, k, gossip.Keys}, func(w io.Writer) {
 		if !k.Ready {
 			fmt.Fprintln(w, "This node has no active keys, so it cannot write encrypted fields.")
 		}
@@ -48,6 +55,9 @@ func printKeys(c *cli.Env, k api.KeyringStatus) error {
 			g.Render(w)
 		}
 		fmt.Fprintf(w, "Records with destroyed keys: %d\n", k.Destroyed)
+		for _, key := range gossip.Keys {
+			fmt.Fprintf(w, "Gossip key %v: %s\n", key.ID, key.State)
+		}
 		if key := k.RecoveryKey; key != nil {
 			fmt.Fprintf(w, "Recovery key: created on %s, public key %s\n", key.CreatedAt.Format(time.DateOnly), key.PublicKey)
 		}
@@ -55,7 +65,7 @@ func printKeys(c *cli.Env, k api.KeyringStatus) error {
 }
 
 func keyStatus(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "status", Short: "Show the field encryption keys on this node", Args: cli.WantArgs(),
+	return &cobra.Command{Use: "status", Short: "Show the encryption keys on this node", Args: cli.WantArgs(),
 		Example: `  tradepost operator key status`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
@@ -66,7 +76,7 @@ func keyStatus(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return printKeys(c, k)
+			return printKeys(cmd.Context(), c, api, k)
 		}}
 }
 
@@ -77,6 +87,7 @@ func keyRotate(c *cli.Env) *cobra.Command {
 		Long: `Generate new field encryption keys on a master. They become active after two minutes, when
 all masters have them. A master then re-encrypts all values in the background. The old
 keys are dropped after 90 days, unless a branch or a review item may still need them.
+The gossip key is replaced too, as it is every month and whenever a node is removed.
 
 With --recovery-key, replace only the key that restores backups, and print it once. The
 masters then make a new backup. Earlier backups still need the old key.
@@ -95,7 +106,7 @@ lost, pass --keys-lost to create new ones. Values under the lost keys stay unrea
 			if err != nil {
 				return err
 			}
-			return printKeys(c, k)
+			return printKeys(cmd.Context(), c, api, k)
 		}}
 	cmd.Flags().BoolVar(&keysLost, cli.KeysLostFlag, false, "create keys although the master has none, because they are permanently lost")
 	cmd.Flags().BoolVar(&recoveryKey, "recovery-key", false, "replace the recovery key instead, for example because it is lost")
@@ -107,7 +118,14 @@ func rotateKeys(ctx context.Context, cl *client.Client, keysLost bool) (api.Keyr
 	if keysLost {
 		return cl.Keys().ReplaceLost(ctx)
 	}
-	return cl.Keys().Rotate(ctx, 0)
+	k, err := cl.Keys().Rotate(ctx, 0)
+	if err != nil {
+		return k, err
+	}
+	if err := cl.Gossip().RotateKey(ctx); err != nil && crm.CodeOf(err) != crm.CodeGuard { // CodeGuard: a new key is pending already
+		return k, fmt.Errorf("the field encryption keys were rotated, but not the gossip key: %w", err)
+	}
+	return k, nil
 }
 
 func replaceRecoveryKey(ctx context.Context, c *cli.Env, cl *client.Client) error {

@@ -133,7 +133,7 @@ func runningFindings(ctx context.Context, c *cli.Env, s config.Settings, m *pref
 		return findings, nil
 	}
 	if status.Leader != 0 {
-		findings = append(findings, cluster.QuorumFinding(ctx, cl, preflight.Warning))
+		findings = append(findings, cluster.QuorumFinding(ctx, cl))
 	}
 	if err != nil {
 		findings = append(findings, preflight.Finding{Check: "other nodes", Severity: preflight.Warning,

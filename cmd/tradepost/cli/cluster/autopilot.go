@@ -12,26 +12,6 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-func autopilotCommand(c *cli.Env) *cobra.Command {
-	get := &cobra.Command{
-		Use:   "get",
-		Short: "Show the autopilot policy",
-		Long: `Show the policy that determines when a master is healthy, when it becomes a voter and
-when it is removed.`,
-		Example: `  tradepost operator autopilot get`,
-		Args:    cli.WantArgs(),
-	}
-	get.RunE = cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
-		p, err := api.Raft().AutopilotPolicy(ctx)
-		if err != nil {
-			return err
-		}
-		return printPolicy(c, p)
-	})
-	group := &cobra.Command{Use: "autopilot", Short: "Manage automatic health checks and removal of masters"}
-	return cli.CommandGroup(group, get, autopilotSet(c))
-}
-
 // policyFlags has one flag per policy field. The field function returns a pointer to that field.
 var policyFlags = []struct {
 	name, help string
@@ -60,14 +40,15 @@ func printPolicy(c *cli.Env, p api.AutopilotPolicy) error {
 	return c.Print(cli.NewDetail(p), g.Render)
 }
 
-func autopilotSet(c *cli.Env) *cobra.Command {
+func autopilotCommand(c *cli.Env) *cobra.Command {
 	var policy api.AutopilotPolicy
 	cmd := &cobra.Command{
-		Use:   "set",
-		Short: "Update the autopilot policy",
-		Long: `Update the autopilot policy for all masters. Only the settings that you pass are
-changed. Run this command against any master.`,
-		Example: `  tradepost operator autopilot set --stabilization 30s --dead-after 24h`,
+		Use:   "autopilot",
+		Short: "Show or change when masters are promoted and removed automatically",
+		Long: `Show the policy that determines when a master is healthy, when it becomes a voter and
+when it is removed. The settings that you pass are changed first, for all masters.
+Run this command against any master.`,
+		Example: `  tradepost operator autopilot --stabilization 30s --dead-after 24h`,
 		Args:    cli.WantArgs(),
 	}
 	for _, f := range policyFlags {
@@ -85,10 +66,10 @@ changed. Run this command against any master.`,
 				changes[strings.ReplaceAll(f.name, "-", "_")] = f.field(&policy)
 			}
 		}
-		if len(changes) == 0 {
-			return cli.UsageError("", "no settings to update; pass at least one flag, such as --stabilization 30s")
+		p, err := cl.Raft().AutopilotPolicy(ctx)
+		if err == nil && len(changes) > 0 {
+			p, err = cl.Raft().SetAutopilotPolicy(ctx, changes)
 		}
-		p, err := cl.Raft().SetAutopilotPolicy(ctx, changes)
 		if err != nil {
 			return err
 		}

@@ -14,9 +14,9 @@ import (
 	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
-// QuorumFinding reports the health of the masters. The finding has the given severity if a master is
+// QuorumFinding reports the health of the masters. The finding is a warning if a master is
 // unhealthy.
-func QuorumFinding(ctx context.Context, api *client.Client, severity preflight.Severity) preflight.Finding {
+func QuorumFinding(ctx context.Context, api *client.Client) preflight.Finding {
 	s, err := api.Raft().Autopilot(ctx)
 	f := preflight.Finding{Check: "quorum", Severity: preflight.Good, Detail: formatQuorum(s)}
 	switch {
@@ -24,7 +24,7 @@ func QuorumFinding(ctx context.Context, api *client.Client, severity preflight.S
 		f.Severity, f.Detail = preflight.Warning, "could not get the health of the masters"
 		f.Remedy = "This check requires admin permission. Run tradepost status against each master."
 	case !s.Healthy:
-		f.Severity, f.Remedy = severity, "Start or replace the unhealthy master. Run tradepost node list for details."
+		f.Severity, f.Remedy = preflight.Warning, "Start or replace the unhealthy master. Run tradepost node list for details."
 	case s.FailureTolerance == 0:
 		f.Severity = preflight.Warning
 		f.Remedy = "No edits can be committed while a voter is down, although replicas keep working. " +

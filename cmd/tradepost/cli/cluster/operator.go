@@ -12,7 +12,7 @@ import (
 func operatorCommand(c *cli.Env, raftRecover *cobra.Command) *cobra.Command {
 	raft := cli.CommandGroup(&cobra.Command{Use: "raft", Short: "Manage the Raft configuration"}, raftTransfer(c), raftRecover)
 	group := &cobra.Command{Use: "operator", Short: "Manage Raft, upgrades, keys and other cluster internals"}
-	return cli.CommandGroup(group, raft, autopilotCommand(c), gossipCommand(c))
+	return cli.CommandGroup(group, raft, autopilotCommand(c))
 }
 
 func raftTransfer(c *cli.Env) *cobra.Command {

@@ -9,12 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/client"
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/upgrade"
 	"github.com/tradepost-crm/tradepost/server/datadir"
-	"github.com/tradepost-crm/tradepost/server/preflight"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -23,7 +21,10 @@ func upgradeCommand(c *cli.Env) *cobra.Command {
 		Use:   "status",
 		Short: "Show the cluster version and upgrade progress",
 		Long: `Show the active cluster version, the highest cluster version that each node supports,
-and the next step of the upgrade.`,
+and the next step of the upgrade.
+
+Before you install a new binary, use it to run this command against a master. The exit
+code is 1 if the cluster cannot run it.`,
 		Example: `  tradepost operator upgrade status`,
 		Args:    cli.WantArgs(),
 		RunE: cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
@@ -38,7 +39,7 @@ The old cluster version stays active, and you can roll back, until the upgrade i
 finalized. That happens automatically once every master runs the new binary, unless you
 prevent it with "tradepost operator upgrade hold". See docs/operations/cluster.md for the
 procedure.`,
-	}, upgradeCheck(c), upgradeHold(c), status, upgradeFinalize(c), upgradeRollback(c))
+	}, upgradeHold(c), status, upgradeFinalize(c), upgradeRollback(c))
 }
 
 type upgradeOutput struct {
@@ -53,10 +54,11 @@ func printUpgradeStatus(ctx context.Context, c *cli.Env, api *client.Client) err
 	if err != nil {
 		return err
 	}
-	return c.Print(cli.NewDetail(upgradeOutput{s.Phase(), s.TargetVersion(), s.RequiresManualFinalize(), s}), func(w io.Writer) {
+	err = c.Print(cli.NewDetail(upgradeOutput{s.Phase(), s.TargetVersion(), s.RequiresManualFinalize(), s}), func(w io.Writer) {
 		versionGrid(s.Nodes).Render(w)
 		fmt.Fprintf(w, "%s: cluster version %d is active%s\n", s.Phase(), s.Active, nextUpgradeStep(s))
 	})
+	return cmp.Or(err, checkBinary(c, s))
 }
 
 func nextUpgradeStep(s upgrade.Status) string {
@@ -98,52 +100,17 @@ func versionGrid(nodes []upgrade.Node) *cli.Grid {
 	return g
 }
 
-func upgradeCheck(c *cli.Env) *cobra.Command {
-	var detailed bool
-	cmd := &cobra.Command{
-		Use:   "check",
-		Short: "Check that the cluster is ready for an upgrade",
-		Long: `Check that the cluster can be upgraded to the version of this binary. Run the new binary
-against a master before you install it on any node.
-
-The command checks version compatibility, the health of the masters, the last backup and
-whether a rollback will be possible. It makes no changes. The exit code is 1 if you
-should not start the upgrade.`,
-		Example: `  tradepost operator upgrade check`,
-		Args:    cli.WantArgs(),
+// checkBinary returns an error if the cluster cannot run this binary, and warns if an upgrade to it would be final.
+func checkBinary(c *cli.Env, s upgrade.Status) error {
+	if s.Active < syncproto.MinVersion || s.Active > syncproto.MaxVersion {
+		message := fmt.Sprintf("this binary supports cluster versions %d to %d; use a release that supports version %d",
+			syncproto.MinVersion, syncproto.MaxVersion, s.Active)
+		return &crm.Error{Code: crm.CodeGuard, Message: message}
 	}
-	cli.AddDetailedExitCodeFlag(cmd, &detailed, "there are warnings")
-	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-		var s api.Status
-		if err := cl.Diagnostics().Status(ctx, &s); err != nil {
-			return err
-		}
-		if s.MasterStatus == nil {
-			return cli.UsageError("--addr", "node %d is a replica; run this command against a master", s.Node)
-		}
-		active := s.ClusterVersion
-		findings := append([]preflight.Finding{versionFinding(active), QuorumFinding(ctx, cl, preflight.Failure)}, StatusFindings(s, c.Now())...)
-		if versions, err := cl.Upgrades().Status(ctx); active < syncproto.MaxVersion && (err != nil || !versions.RequiresManualFinalize()) {
-			findings = append(findings, preflight.Finding{
-				Check:    "rollback",
-				Severity: preflight.Warning,
-				Detail:   "no upgrade hold found, so the upgrade will be finalized as soon as the last master runs this version",
-				Remedy:   "Run tradepost operator upgrade hold --dir DIR on a master's machine.",
-			})
-		}
-		return ReportFindings(c, findings, detailed, "the cluster is not ready for an upgrade")
-	})
-	return cmd
-}
-
-func versionFinding(active uint16) preflight.Finding {
-	detail := fmt.Sprintf("cluster version %d is active; this binary supports %d to %d",
-		active, syncproto.MinVersion, syncproto.MaxVersion)
-	f := preflight.Finding{Check: "version", Severity: preflight.Good, Detail: detail}
-	if active < syncproto.MinVersion || active > syncproto.MaxVersion {
-		f.Severity, f.Remedy = preflight.Failure, "Use a release that supports the active cluster version. A cluster cannot be downgraded."
+	if s.Active < syncproto.MaxVersion && !s.RequiresManualFinalize() {
+		c.Note("To be able to roll back an upgrade to this binary, first run `tradepost operator upgrade hold`.")
 	}
-	return f
+	return nil
 }
 
 func upgradeHold(c *cli.Env) *cobra.Command {
