@@ -17,6 +17,8 @@ import (
 // A repairer keeps track of what is wrong with the files, raises the alarms and schedules the remedy. Every error from
 // a file that may mean corruption goes to handleCorruption or tolerateCorruption. The session fetches the records.
 type repairer struct {
+	syncFailures sync.Map // by file: true while it rejects writes after a failed fsync
+
 	cfg                  *Config
 	files                *files
 	state                *state
@@ -357,6 +359,7 @@ func (rp *repairer) storeOptions(db string) store.Options {
 	}
 	o.OnSyncFailure = func(err error) {
 		rp.cfg.Metrics.recordSync(db, err)
+		rp.syncFailures.Store(db, err != nil)
 		notify(rp.wake.send) // send the edits that were held back
 	}
 	return o

@@ -62,6 +62,7 @@ type Status struct {
 	// describes corruption of the journal or of the whole base; empty if there is none
 	Corruption     string `json:"damage,omitempty"`
 	JournalCorrupt bool   `json:"-"` // the node refuses edits
+	SyncFailed     bool   `json:"-"` // a file rejects writes until an fsync succeeds
 
 	StagedRev crm.Rev `json:"staged,omitempty"` // revision that the current catch-up or bootstrap has reached
 	TargetRev crm.Rev `json:"target,omitempty"` // revision at which that catch-up or bootstrap ends
@@ -105,6 +106,9 @@ func (r *Replica) Status() Status {
 		JournalCorrupt:          r.repairer.journalCorruptionCause != "",
 		StagedRev:               p.stagedRev,
 		TargetRev:               p.targetRev,
+	}
+	for _, failed := range r.repairer.syncFailures.Range {
+		s.SyncFailed = s.SyncFailed || failed.(bool)
 	}
 	s.Candidates, s.UpstreamChanges = r.selector.Status()
 	for _, repair := range r.repairer.pending {

@@ -44,6 +44,7 @@ type Self struct {
 	Damaged        bool // its records differ from the masters'
 	RepairStuck    bool
 	JournalCorrupt bool
+	SyncFailed     bool // its last fsync failed
 
 	Other []api.NodeProblem // found by the node's components
 }
@@ -70,6 +71,11 @@ func DiskProblems(d platform.Disk) []api.NodeProblem {
 		return warning(CodeDiskLow, "the disk is almost full", remedy)
 	}
 	return nil
+}
+
+// IsAboutDisk reports whether [DiskProblems] can return the code.
+func IsAboutDisk(code crm.Code) bool {
+	return code == crm.CodeDiskFull || code == CodeDiskFailed || code == CodeDiskLow
 }
 
 func removed() []api.NodeProblem {
@@ -107,6 +113,8 @@ func (s Self) data() []api.NodeProblem {
 	switch {
 	case s.JournalCorrupt:
 		return failure(crm.CodeCorrupt, "the journal is damaged, so the node accepts no edits", runbook("CorruptionDetected"))
+	case s.SyncFailed: // the node stays ready, because the next edit repeats the fsync
+		return failure(crm.CodeUnsynced, "the disk did not confirm a write", runbook("SyncFailed"))
 	case s.RepairStuck:
 		return failure(CodeDataDamaged, "records still differ from the masters' after repeated repairs", runbook("RepairFailing"))
 	case s.Damaged:

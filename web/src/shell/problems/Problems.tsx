@@ -39,6 +39,7 @@ const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
   corrupt: DiskFailure,
   disk_failed: DiskFailure,
   disk_full: DiskFailure,
+  unsynced: DiskFailure,
   disk_low: () => i18n.t("Free up disk space, or this node will stop accepting changes."),
   clock_wrong: WrongClock,
   keys_locked: KeysLocked,
