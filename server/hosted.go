@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -65,6 +66,42 @@ func (h Hosted) Usage(ctx context.Context) (api.OrgUsage, error) {
 		return err
 	})
 	return u, cmp.Or(sizeErr, err)
+}
+
+// A HostedHealth is what a host keeps of an organization's health, so that it can alert while that is closed.
+type HostedHealth struct {
+	Problems       []crm.Code              `json:"problems,omitempty"`        // of the master
+	BackupFailedAt time.Time               `json:"backup_failed_at,omitzero"` // zero unless the last attempt failed
+	BackupEvery    api.Duration            `json:"backup_every,omitzero"`     // 0 without scheduled backups
+	Branches       map[string]BranchHealth `json:"branches,omitempty"`        // by site
+}
+
+// A BranchHealth is the last known state of an organization's branch.
+type BranchHealth struct {
+	LastSeen   time.Time  `json:"last_seen,omitzero"`
+	CertExpiry time.Time  `json:"cert_expiry,omitzero"`
+	Problems   []crm.Code `json:"problems,omitempty"`
+}
+
+// Health returns the organization's current health. previous is the last result, which a node that has just opened
+// needs in order to remember a failed backup.
+func (h Hosted) Health(ctx context.Context, previous HostedHealth) (HostedHealth, error) {
+	out := HostedHealth{Problems: h.health.own().Codes(), Branches: map[string]BranchHealth{}}
+	if h.backups != nil {
+		out.BackupEvery = api.Duration(h.settings.Backup.Every)
+		if s := h.master.Status(); h.backups.Failing() {
+			out.BackupFailedAt = cmp.Or(previous.BackupFailedAt, h.env.Now())
+		} else if s.BackupAt.Before(previous.BackupFailedAt) && s.Backup < s.Revision {
+			out.BackupFailedAt = previous.BackupFailedAt
+		}
+	}
+	fleet, err := readFleet(ctx, h.master)
+	for id, p := range h.health.peers(fleet, h.master.Liveness()) {
+		if node, _ := fleet.Node(id); !node.Master {
+			out.Branches[node.Site] = BranchHealth{p.LastSeen, h.nodeReports.Health(id).CertificateExpiresAt, health.OfPeer(p).Codes()}
+		}
+	}
+	return out, err
 }
 
 func (h Hosted) jobsInProgress() int {

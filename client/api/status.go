@@ -40,6 +40,9 @@ type Status struct {
 	*ReplicaStatus
 }
 
+// RoleHost is the role in the Status of a host, which has only its health, its version, and its URL as Site.
+const RoleHost = "host"
+
 // SetHealth sets the fields that follow from the node's health.
 func (s *Status) SetHealth(h Health) {
 	s.Health, s.Problems, s.Ready, s.NotReady = h.State, h.Problems, h.State != Unavailable, h.NotReady()

@@ -1,35 +1,61 @@
 package main
 
 import (
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
-func TestMetricsCommands(t *testing.T) {
-	t.Parallel()
-	dir := filepath.Join(t.TempDir(), "new")
-	for _, c := range []struct {
-		args []string
-		code int
-		want string
-	}{
-		{[]string{"catalog", "Outbox"}, cli.ExitOK, "tradepost_outbox_rejected_total{reason}  counter, at replica"},
-		{[]string{"catalog", "-o", "json"}, cli.ExitOK, `"schema_version"`},
-		{[]string{"rules"}, cli.ExitOK, string(readFile(t, "../../configs/prometheus/alerts.yaml"))},
-		{[]string{"rules", "--runbooks", "alerts.md"}, cli.ExitUsage, "invalid URL"},
-		{[]string{"dashboard", "wan"}, cli.ExitOK, string(readFile(t, "../../configs/grafana/tradepost-wan.json"))},
-		{[]string{"dashboard", "van"}, cli.ExitUsage, "fleet, site, masters, wan, crm"},
-		{[]string{"dashboard"}, cli.ExitUsage, "--to DIR"},
-		{[]string{"dashboard", "--to", dir}, cli.ExitOK, "tradepost-crm.json"},
-	} {
-		if r := tradepost(t, nil, "", append([]string{"operator", "metrics"}, c.args...)...); r.code != c.code || !strings.Contains(r.stdout+r.stderr, c.want) {
-			t.Errorf("%v: exit %d: %.300s%s", c.args, r.code, r.stdout, r.stderr)
+func TestOperatorMetrics_KeyReadsOnlyMetricsAtEveryMaster(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		masters, dir := servertest.NewTrio(t), filepath.Join(t.TempDir(), "new")
+		setUp := func(dir string) (key string) {
+			if r := runNow(t, masters.Nodes[1], "operator", "metrics", dir); r.code != cli.ExitOK {
+				t.Fatalf("%+v", r)
+			}
+			servertest.PassTime(time.Second)
+			return strings.TrimSpace(string(readFile(t, filepath.Join(dir, "metrics.token"))))
 		}
+		key := setUp(dir)
+		if setUp(dir) != key {
+			t.Error("a second run replaced the key")
+		}
+		var cl *client.Client
+		for _, m := range masters.Nodes {
+			wantContains(t, string(readFile(t, filepath.Join(dir, "prometheus.yml"))), m.HTTPAddr())
+			cl = &client.Client{BaseURL: m.Client.BaseURL, HTTP: m.Client.HTTP, Token: key}
+			metrics, err := cl.Diagnostics().Metrics(t.Context())
+			must(t, err)
+			wantContains(t, string(metrics), `tradepost_metrics_key_expiry_timestamp_seconds{account="prometheus"}`)
+			for _, path := range []string{"status", "nodes", "schema", "session", "account"} {
+				if err := cl.Do(t.Context(), "GET", "/api/v1/"+path, nil, nil); crm.CodeOf(err) != crm.CodeUnauthorized {
+					t.Errorf("%s: got %v, want unauthorized", path, err)
+				}
+			}
+		}
+		setUp(t.TempDir())
+		if _, err := cl.Diagnostics().Metrics(t.Context()); crm.CodeOf(err) != crm.CodeUnauthorized {
+			t.Errorf("the replaced key: got %v, want unauthorized", err)
+		}
+	})
+}
+
+func TestOperatorMetrics_PrometheusAcceptsTheFiles(t *testing.T) {
+	if _, err := exec.LookPath("promtool"); err != nil || testing.Short() {
+		t.Skip("end-to-end: needs Prometheus")
 	}
-	if files, err := filepath.Glob(filepath.Join(dir, "*.json")); len(files) != 5 {
-		t.Errorf("got files %v, error %v; want 5 dashboards", files, err)
+	t.Parallel()
+	dir := t.TempDir()
+	r := runNow(t, servertest.NewMaster(t), "operator", "metrics", dir)
+	if out, err := exec.Command("promtool", "check", "config", filepath.Join(dir, "prometheus.yml")).CombinedOutput(); err != nil {
+		t.Errorf("%+v\n%s", r, out)
 	}
+	wantContains(t, string(readFile(t, filepath.Join(dir, "dashboards", "tradepost-fleet.json"))), "tradepost_node_health")
 }

@@ -11,7 +11,7 @@ var files embed.FS
 
 // A Dashboard is one Grafana dashboard.
 type Dashboard struct {
-	Name        string // used on the command line, in the file name and in the UID
+	Name        string // used in the file name and in the UID
 	Title       string
 	Description string
 }

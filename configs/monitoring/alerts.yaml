@@ -96,14 +96,6 @@ groups:
           summary: "Nodes have used different cluster versions for 24 hours"
           impact: "Features of the newer release are unavailable until every node is upgraded."
           description: "Run `tradepost operator upgrade status` to list the nodes that are behind. Upgrade them, or remove the `protocol` setting from their configuration."
-      - alert: NodeDrainedTooLong
-        expr: tradepost_node_drained > 0
-        for: 6h
-        labels: {severity: ticket}
-        annotations:
-          summary: "{{ $labels.instance }} has been drained for 6 hours"
-          impact: "Its clients are served by more distant nodes."
-          description: "If maintenance is finished, run `tradepost node resume`."
       - alert: ClockSkew
         expr: abs(tradepost_clock_offset_seconds) > 5
         for: 15m
@@ -112,14 +104,46 @@ groups:
           summary: "The clock of {{ $labels.instance }} differs from the masters' by {{ $value }} s"
           impact: "Sign-in codes may be rejected, and timestamps in logs and traces are wrong."
           description: "No data is lost, because edits are ordered by the corrected time. Fix time synchronization on the node (`timedatectl`, `chronyc tracking`); certificates and join tokens depend on it. If this fires for every branch, check the masters' clocks."
+      - alert: NodeUnavailable
+        expr: max by (peer, peer_site, code) (tradepost_node_problem{code!~"unreachable|no_leader|starting|drained"}) == 2
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Node {{ $labels.peer }} at {{ $labels.peer_site }} is unavailable: {{ $labels.code }}"
+          impact: "Its users cannot save."
+          description: "Run `tradepost status {{ $labels.peer }}` at a master. It says what is wrong and what to do."
       - alert: NodeProblem
-        expr: tradepost_node_problem > 0
+        expr: max by (peer, peer_site, code) (tradepost_node_problem{code!~"offline|lagging|sync_stalled|frozen"}) == 1
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}"
-          impact: "The node's users see a warning, and some of their work may be blocked."
-          description: "Run `tradepost status` on the node, or open its web app. Both say what is wrong and what to do."
+          summary: "Node {{ $labels.peer }} at {{ $labels.peer_site }} is degraded: {{ $labels.code }}"
+          impact: "Its users can read and save, but some of their work may be blocked or at risk."
+          description: "Run `tradepost status {{ $labels.peer }}` at a master. It says what is wrong and what to do."
+      - alert: NodeOutOfService
+        expr: max by (peer, peer_site, code) (tradepost_node_problem{code!="unreachable"}) == 2
+        for: 360m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Node {{ $labels.peer }} at {{ $labels.peer_site }} has served no users for 6 hours: {{ $labels.code }}"
+          impact: "Its clients use more distant nodes, or cannot work."
+          description: "If it is drained and the maintenance is finished, run `tradepost node resume`. Otherwise run `tradepost status {{ $labels.peer }}` at a master."
+      - alert: RequestsSlow
+        expr: max by (peer, peer_site) (tradepost_node_request_latency_seconds{percentile="50"}) > 0.5
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Half of the requests at {{ $labels.peer_site }} take more than 500 ms"
+          impact: "Users of node {{ $labels.peer }} wait for every page."
+          description: "This time does not include the WAN. Run `tradepost doctor` on the node to check its disk and memory, and `tradepost job list` to look for an import."
+      - alert: MetricsKeyExpiring
+        expr: max by (account) (tradepost_metrics_key_expiry_timestamp_seconds) - time() < 30 * 86400
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The metrics key {{ $labels.account }} expires within 30 days"
+          impact: "After that, Prometheus cannot scrape the nodes."
+          description: "Run `tradepost operator metrics DIR` again with the same directory. The key stays the same, and is valid for another year."
       - alert: DecisionPanicked
         expr: increase(tradepost_decisions_panicked_total[10m]) > 0
         labels: {severity: ticket}
@@ -145,6 +169,14 @@ groups:
           summary: "The cluster loses quorum if one more master fails"
           impact: "None yet. This alert does not fire for a single-master cluster."
           description: "Run `tradepost node list` to see which master is unhealthy and why. Recover it or join a new one. Do not restart any master until then."
+      - alert: MasterNotScraped
+        expr: count(count by (peer) (tradepost_node_health{peer_role="master"})) > count(up{job="tradepost"})
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The cluster has more masters than Prometheus scrapes"
+          impact: "Some alerts cannot fire while such a master is the leader."
+          description: "Run `tradepost operator metrics DIR` again, and reload Prometheus."
       - alert: LeaderChurn
         expr: max(delta(tradepost_raft_term[15m])) >= 4
         for: 5m
@@ -186,28 +218,17 @@ groups:
           summary: "The masters refuse connections from {{ $labels.instance }}: {{ $labels.reason }}"
           impact: "The site neither sends nor receives changes, and its lease is not renewed."
           description: "Its edits stay in its outbox. Run `tradepost status` on the node for the reason. frozen or fenced: another copy of the node's disk has been in use; to keep this copy, stop the other and run `tradepost node thaw`. node_removed: keep the data directory, and follow docs/operations/cluster.md#replace-a-replica."
-      - alert: ReplicaStale
-        # Without a leader every replica is stale and NoLeader pages, so this alert then continues but does not start.
-        expr: |-
-          tradepost_replication_lag_seconds > 30 and on (instance) tradepost_gossip_members{state="alive"} > 1 and on (instance) tradepost_outbox_depth
-            and on (instance) (tradepost_node_info and on () tradepost_raft_is_leader == 1 or ALERTS{alertname="ReplicaStale",alertstate="firing"})
-        for: 5m
-        labels: {severity: page}
-        annotations:
-          summary: "{{ $labels.instance }} sees other nodes over gossip but is not up to date"
-          impact: "Users of this node see stale records although the WAN appears to be up."
-          description: "Run `tradepost status` on the node to see the last error or the catch-up progress. Check whether a firewall allows gossip but blocks the sync port."
       - alert: ReplicaLagging
-        expr: tradepost_replication_lag_seconds > 900 and on (instance) tradepost_node_info{role="replica"}
+        expr: min by (peer_site) (tradepost_node_lag_seconds{peer_role="replica"}) > 900
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} is more than 15 minutes behind the masters"
-          impact: "Conflicts become more likely, and the lease is running out."
-          description: "Users of this node see stale records; their edits are safely queued. The usual cause is a WAN outage. Run `tradepost status` on the node to see which upstream it tries and the last error."
+          summary: "{{ $labels.peer_site }} is more than 15 minutes behind the masters"
+          impact: "Its users see stale records, and conflicts become more likely. Their edits are safely queued."
+          description: "The usual cause is a WAN outage or a long catch-up. Run `tradepost status {{ $labels.peer_site }}` at a master to see which."
       - alert: ReplicaUnreachable
-        expr: min by (peer_site) (tradepost_replication_peer_age_seconds) > 300 and on () tradepost_raft_is_leader == 1
-        for: 10m
+        expr: min by (peer_site) (tradepost_replication_peer_age_seconds) >= 25 and on () tradepost_raft_is_leader == 1
+        for: 15m
         labels: {severity: ticket}
         annotations:
           summary: "No master has had contact with the replica of {{ $labels.peer_site }} for 15 minutes"
@@ -391,7 +412,7 @@ groups:
   - name: tradepost-relays
     rules:
       - alert: RelayLagging
-        # Like ReplicaStale, it does not start while there is no leader.
+        # It does not start while there is no leader.
         expr: |-
           tradepost_replication_lag_seconds > 60 and on (instance) (tradepost_relay_sessions > 0 or tradepost_replication_sessions > 0)
             and on (instance) (tradepost_node_info and on () tradepost_raft_is_leader == 1 or ALERTS{alertname="RelayLagging",alertstate="firing"})
@@ -428,6 +449,14 @@ groups:
           summary: "The round-trip time from {{ $labels.instance }} to {{ $labels.peer_site }} is twice its 7-day median"
           impact: "Edits replicate more slowly, and the placement plan is based on outdated latencies."
           description: "Run `tradepost wan links SITE` to see when it started. The link is saturated or has been rerouted: contact the provider. If the change is permanent, make a new placement plan."
+      - alert: RoundTripHigh
+        expr: max by (peer_site) (tradepost_node_rtt_seconds) > 3
+        for: 60m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The round trip from {{ $labels.peer_site }} to its upstream has taken more than 3 s for an hour"
+          impact: "Edits reach other sites late. Work at the site is not affected."
+          description: "Even a satellite link is faster unless it is saturated. Run `tradepost status {{ $labels.peer_site }}` to see whether the node is catching up. Otherwise check what else uses the link."
       - alert: WANPacketLoss
         expr: avg by (instance) (tradepost_wan_loss_ratio < 1) > 0.05
         for: 5h
@@ -532,3 +561,101 @@ groups:
           summary: "More than 100 sign-ins failed on {{ $labels.instance }} in 15 minutes"
           impact: "The node throttles the attempts, which may also delay the targeted users."
           description: "Block the source at the firewall or proxy, and require two-factor authentication: see docs/administration/authentication.md. Run `tradepost user sessions` to see who is signed in."
+  - name: tradepost-hosts
+    rules:
+      - alert: HostUnavailable
+        expr: tradepost_host_problem == 2
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Host {{ $labels.instance }} is unavailable: {{ $labels.code }}"
+          impact: "No organization at this host can save. Their branches keep working."
+          description: "Run `tradepost doctor` on the host."
+      - alert: HostProblem
+        expr: tradepost_host_problem == 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Host {{ $labels.instance }} is degraded: {{ $labels.code }}"
+          impact: "Its disk is filling, its new configuration was refused, or browsers may reject the certificate of an organization."
+          description: "Run `tradepost doctor` on the host."
+      - alert: OrgFailed
+        expr: tradepost_org_state{state="failed"} == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Organization {{ $labels.org }} cannot be opened"
+          impact: "Its users cannot work at this host, and its branches cannot sync."
+          description: "Run `tradepost org list` to see the cause, and follow docs/operations/hosting.md#repair-an-organization."
+      - alert: OrgUnavailable
+        expr: tradepost_org_problem{code!="drained"} == 2
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "Organization {{ $labels.org }} is unavailable: {{ $labels.code }}"
+          impact: "Its users cannot save at this host."
+          description: "Run `tradepost status` at the organization's address, with the token in orgs/{{ $labels.org }}/node/admin.token. For no_leader, check its other hosts."
+      - alert: OrgProblem
+        expr: tradepost_org_problem == 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Organization {{ $labels.org }} is degraded: {{ $labels.code }}"
+          impact: "Its users can read and save, but some of their work may be blocked or at risk."
+          description: "Run `tradepost status` at the organization's address, with the token in orgs/{{ $labels.org }}/node/admin.token."
+      - alert: OrgBackupFailing
+        expr: tradepost_org_backup_failing == 1
+        for: 15m
+        labels: {severity: page}
+        annotations:
+          summary: "The backups of {{ $labels.org }} are failing"
+          impact: "Losing the host would lose more data than planned."
+          description: "The host's log has the error. Check the free space, credentials and connectivity of the target. The host retries every 10 minutes."
+      - alert: OrgBackupLate
+        expr: tradepost_org_backup_age_seconds > (2 * (tradepost_org_backup_interval_seconds > 0) or 0 * tradepost_org_backup_age_seconds + 36 * 3600)
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.org }} has edits that no recent backup contains"
+          impact: "Losing the host would lose these edits."
+          description: "Two scheduled backups were missed, or there is no schedule and no backup from the last 36 hours. Set backup.target in the host's settings, and check its log."
+      - alert: OrgNearQuota
+        expr: tradepost_org_usage{resource=~"users|storage_bytes"} / (tradepost_org_quota > 0) > 0.9
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.org }} uses more than 90% of its quota of {{ $labels.resource }}"
+          impact: "At the quota, it cannot add more. At twice the storage quota, it is suspended."
+          description: "Raise the quota, or ask its admin to free some. See docs/operations/hosting.md."
+      - alert: OrgRateLimited
+        expr: rate(tradepost_org_requests_total{result="rate_limited"}[5m]) > 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.org }} keeps exceeding its request quota"
+          impact: "Some of its requests are refused."
+          description: "Raise the quota, or ask its admin which client sends so many requests."
+      - alert: OrgBranchUnreachable
+        expr: tradepost_org_branch_problem{code="unreachable"}
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The branch {{ $labels.site }} of {{ $labels.org }} has been unreachable for 15 minutes"
+          impact: "If it is running, its users work offline until its lease expires."
+          description: "If many branches are affected, check the host's network and firewall. Otherwise tell the organization's admin."
+      - alert: OrgBranchProblem
+        expr: tradepost_org_branch_problem{code!~"unreachable|starting|drained"}
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The branch {{ $labels.site }} of {{ $labels.org }} reports {{ $labels.code }}"
+          impact: "Some or all of the work at that branch may be blocked."
+          description: "Tell the organization's admin, whose Sync status page says what to do."
+      - alert: OrgBranchCertExpiry
+        expr: tradepost_org_branch_cert_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The certificate of the branch {{ $labels.site }} of {{ $labels.org }} expires within 30 days"
+          impact: "After that, the branch needs an admin's approval to sync again."
+          description: "The branch renews it when it connects. Ask the organization's admin to bring it online, or to remove it."

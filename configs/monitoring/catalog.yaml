@@ -264,6 +264,11 @@
   labels: [code]
   roles: [replica]
   help: Leases that this node rejected as forged, replayed or expired.
+- name: tradepost_metrics_key_expiry_timestamp_seconds
+  type: gauge
+  labels: [account]
+  roles: [master, replica]
+  help: Expiry of each enabled service account that can only read metrics, as Unix time.
 - name: tradepost_mirror_failing
   type: gauge
   labels: []
@@ -284,16 +289,36 @@
   labels: [peer_site]
   roles: [master]
   help: 1 while a site's replica is frozen because its history forked.
+- name: tradepost_node_health
+  type: gauge
+  labels: [peer, peer_role, peer_site]
+  roles: [master, replica]
+  help: 0 if a node is healthy, 1 if degraded, 2 if unavailable; absent if unknown. A replica reports itself, and a master all nodes.
 - name: tradepost_node_info
   type: gauge
   labels: [node, role, site]
   roles: [master, replica]
   help: Node identity, for joining with other metrics by instance; always 1.
+- name: tradepost_node_lag_seconds
+  type: gauge
+  labels: [peer, peer_role, peer_site]
+  roles: [master, replica]
+  help: Estimated age of a node's data.
 - name: tradepost_node_problem
   type: gauge
-  labels: [code]
+  labels: [code, peer, peer_role, peer_site]
   roles: [master, replica]
-  help: Problems that the node currently shows to its users; always 1.
+  help: 'A current problem of a node: 1 if it makes the node degraded, 2 if unavailable.'
+- name: tradepost_node_request_latency_seconds
+  type: gauge
+  labels: [peer, peer_role, peer_site, percentile]
+  roles: [master, replica]
+  help: Time that a node took to serve its last 200 record requests and searches. Absent after 30 minutes without any.
+- name: tradepost_node_rtt_seconds
+  type: gauge
+  labels: [peer, peer_role, peer_site]
+  roles: [master, replica]
+  help: Round-trip time between a connected replica and its upstream.
 - name: tradepost_node_serving
   type: gauge
   labels: [role]

@@ -46,7 +46,7 @@ func checkGolden(t *testing.T, path string, want []byte) {
 }
 
 func TestFiles(t *testing.T) {
-	checkGolden(t, "../prometheus/alerts.yaml", Rules(Options{}).YAML())
+	checkGolden(t, "../prometheus/alerts.yaml", Rules().YAML())
 	var tests []object
 	for _, c := range loadCases(t) {
 		tests = append(tests, c.promtoolTest(true), c.promtoolTest(false))
@@ -66,7 +66,7 @@ var placeholder = regexp.MustCompile(`\{\{ \$(?:labels\.)?(\w+)[^}]*\}\}`)
 
 func renderRunbooks() string {
 	var b strings.Builder
-	for _, g := range Rules(Options{}).Groups {
+	for _, g := range Rules().Groups {
 		fmt.Fprintf(&b, "\n## Runbooks: %s\n", strings.TrimPrefix(g.Name, "tradepost-"))
 		for _, r := range g.Rules {
 			if r.Alert == "" {

@@ -89,6 +89,11 @@ func newLiveCluster(t *testing.T) *liveCluster {
 // these have happened.
 func (l *liveCluster) generateTraffic(t *testing.T) {
 	ctx, first, second := t.Context(), clientOf(t, l.Branches()[0]), clientOf(t, l.Branches()[1])
+	leader, err := l.Leader(ctx)
+	must(t, err)
+	metricsOnly := api.Fields{"name": "prometheus", "until": time.Now().AddDate(0, 6, 0), "token_hash": strings.Repeat("0", 64)}
+	_, err = clientOf(t, leader).Records().Create(ctx, "service_account", metricsOnly, 0)
+	must(t, err)
 	created, err := first.Records().Create(ctx, "account", api.Fields{"name": "Acme", "territory": demo.KeyAccountsTerritory}, 0)
 	must(t, err)
 	must(t, l.Converge(ctx))
@@ -297,7 +302,7 @@ var catalog = sync.OnceValue(Catalog)
 // panelQueries returns the panel queries from the dashboards' JSON, with the Grafana variables
 // substituted.
 func panelQueries(t *testing.T) (out []query) {
-	variables := strings.NewReplacer("$job", DefaultJob, "$instance", ".*", "$__rate_interval", "1m", "$__range", "1h")
+	variables := strings.NewReplacer("$job", Job, "$instance", ".*", "$__rate_interval", "1m", "$__range", "1h")
 	for _, d := range grafana.Dashboards() {
 		var page struct {
 			Panels []struct {
@@ -320,7 +325,7 @@ type seriesIndex map[string][]map[string]string
 var labelPair = regexp.MustCompile(`(\w+)="([^"]*)"`)
 
 func (index seriesIndex) add(line string) {
-	labels := map[string]string{"job": DefaultJob, "instance": "any"}
+	labels := map[string]string{"job": Job, "instance": "any"}
 	for _, m := range labelPair.FindAllStringSubmatch(line, -1) {
 		labels[m[1]] = m[2]
 	}
@@ -376,6 +381,10 @@ func matchesFilters(filters []metricsql.LabelFilter, series map[string]string) b
 func (l *liveCluster) testSelectors(t *testing.T) {
 	t.Parallel()
 	rules, panels := allRules(), panelQueries(t)
+	hostRules := HostRules().Groups[1].Rules // package host checks these against a running host
+	rules = slices.DeleteFunc(rules, func(r Rule) bool {
+		return slices.ContainsFunc(hostRules, func(h Rule) bool { return h.Alert == r.Alert })
+	})
 	eventually(t, func() (errs error) {
 		index := seriesIndex{}
 		index.add("up 1") // Prometheus itself generates up and ALERTS

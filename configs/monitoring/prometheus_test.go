@@ -32,8 +32,8 @@ func (l *liveCluster) startPrometheus(t *testing.T, feature string) (s prometheu
 		targets = append(targets, nodeOf(t, m).HTTPAddr())
 	}
 	config, err := json.Marshal(object{"global": object{"scrape_interval": "3s", "evaluation_interval": "3s"},
-		"rule_files":     []string{writeFile(t, filepath.Join(dir, "rules.yaml"), Rules(Options{}).YAML())},
-		"scrape_configs": []object{{"job_name": DefaultJob, "static_configs": []object{{"targets": targets}}}}})
+		"rule_files":     []string{writeFile(t, filepath.Join(dir, "rules.yaml"), Rules().YAML())},
+		"scrape_configs": []object{{"job_name": Job, "static_configs": []object{{"targets": targets}}}}})
 	must(t, err)
 	log, err := os.Create(filepath.Join(dir, "log"))
 	must(t, err)

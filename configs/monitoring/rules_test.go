@@ -30,7 +30,7 @@ func loadCases(t *testing.T) []ruleCase {
 }
 
 func allRules() (list []Rule) {
-	for _, g := range Rules(Options{}).Groups {
+	for _, g := range Rules().Groups {
 		list = append(list, g.Rules...)
 	}
 	return list
@@ -110,13 +110,6 @@ func TestRules_Complete(t *testing.T) {
 	}
 }
 
-func TestRules_Options(t *testing.T) {
-	text := string(Rules(Options{Job: "crm", Runbooks: "https://wiki.example/alerts"}).YAML())
-	if !strings.Contains(text, `up{job="crm"}`) || !strings.Contains(text, "https://wiki.example/alerts#nodedown") || strings.Contains(text, DefaultRunbooks) {
-		t.Errorf("rules do not use the custom job and runbook URL:\n%s", text)
-	}
-}
-
 // TestRules_KeepFiringWithoutSeries makes each alert fire and then removes all series, as when every node
 // dies. No alert may resolve.
 func TestRules_KeepFiringWithoutSeries(t *testing.T) {
@@ -124,7 +117,7 @@ func TestRules_KeepFiringWithoutSeries(t *testing.T) {
 	const outageMinutes = 70 // longer than the ranges over which alerts count events
 	dir, args, seen := t.TempDir(), []string{"test", "rules"}, map[string]bool{}
 	for _, c := range loadCases(t) {
-		if seen[c.Alert] || c.Alert == "NodeDown" { // its series, up, does not disappear
+		if seen[c.Alert] || c.Alert == "NodeDown" || c.Alert == "MasterNotScraped" { // their series up does not disappear
 			continue
 		}
 		seen[c.Alert] = true
@@ -141,7 +134,6 @@ func TestRules_KeepFiringWithoutSeries(t *testing.T) {
 func TestRules_Promtool(t *testing.T) {
 	t.Parallel()
 	promtool(t, nil, "check", "rules", "--lint-fatal", "../prometheus/alerts.yaml")
-	promtool(t, nil, "check", "config", "--syntax-only", "../prometheus/prometheus.yaml")
 	dir, args := t.TempDir(), []string{"test", "rules"}
 	for i, c := range loadCases(t) {
 		args = append(args, c.writeTest(t, filepath.Join(dir, fmt.Sprint(i, c.Alert)), c.promtoolTest(true), c.promtoolTest(false)))

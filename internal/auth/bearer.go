@@ -66,3 +66,9 @@ func validBearer(token string) bool {
 	data, err := bearerBase64.DecodeString(secret)
 	return err == nil && len(data) == bearerBytes // the decoder skips newlines, which shortens the result
 }
+
+// MetricsBearer derives the token that reads a host's metrics from its admin token, which it does not reveal.
+func MetricsBearer(adminToken string) string {
+	sum := sha256.Sum256([]byte("tradepost metrics v1" + adminToken))
+	return bearerPrefix + bearerBase64.EncodeToString(sum[:])
+}

@@ -235,6 +235,14 @@ func (s *Scheduler) snapshotAndUpload(ctx context.Context) (snap Snapshot, m bac
 	return snap, m, err
 }
 
+// Failing reports whether the last attempt to back up, or to store changed keys, has failed. It does no I/O.
+func (s *Scheduler) Failing() bool {
+	s.mu.Lock()
+	failed := s.lastFailure != nil
+	s.mu.Unlock()
+	return failed || s.KeysOverdue()
+}
+
 // recordAttempt records the result of an attempt, and logs and counts a failure. Cancellation does not
 // count as a failure.
 func (s *Scheduler) recordAttempt(ctx context.Context, err error) {

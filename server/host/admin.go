@@ -11,8 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/webca"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -57,12 +55,7 @@ func ownRoutes(h *Host) http.Handler {
 	for pattern, op := range operations(a) {
 		mux.Handle(pattern, a.authenticated(a.handler(op)))
 	}
-	metrics := promhttp.HandlerFor(h.metrics.registry, promhttp.HandlerOpts{})
-	if !h.settings.PublicMetrics {
-		metrics = a.authenticated(metrics)
-	}
-	mux.Handle("GET /metrics", metrics)
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") })
+	addHealthRoutes(mux, a)
 	mux.HandleFunc("GET "+webca.FilePath, func(w http.ResponseWriter, r *http.Request) {
 		if err := httpapi.WebCA(webCerts{h}.ownCA).Serve(w, r); err != nil {
 			sendError(w, r, err)
@@ -95,10 +88,13 @@ func (a admin) authenticated(next http.Handler) http.Handler {
 
 func (a admin) handler(op operation) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		conn := http.NewResponseController(w) // archives take as long as they need
-		_, _ = conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})
+		isChange := r.Method != http.MethodGet && r.Method != http.MethodHead
+		if isChange { // archives take as long as they need
+			conn := http.NewResponseController(w)
+			_, _ = conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})
+		}
 		out, err := op(r)
-		if r.Method != http.MethodGet {
+		if isChange {
 			a.host.env.Logger.Info("operator request", "method", r.Method, "path", r.URL.RequestURI(), "from", r.RemoteAddr, "result", cmp.Or[any](err, "ok"))
 		}
 		if err != nil {

@@ -23,6 +23,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/servertest"
@@ -113,8 +114,9 @@ type testHost struct {
 	t        *testing.T
 	settings config.Settings
 	host     *Host
-	skew     atomic.Int64           // nanoseconds
-	panicIn  atomic.Pointer[string] // the next call of the clock below a function with this name panics
+	skew     atomic.Int64                  // nanoseconds
+	panicIn  atomic.Pointer[string]        // the next call of the clock below a function with this name panics
+	disk     atomic.Pointer[platform.Disk] // nil: healthy
 	stop     func()
 }
 
@@ -138,6 +140,7 @@ func (h *testHost) now() time.Time {
 func (h *testHost) start() {
 	env := quiet
 	env.Now = h.now
+	env.ProbeDisk = func(string) platform.Disk { return *cmp.Or(h.disk.Load(), &platform.Disk{}) }
 	opened := must(Open(h.settings, env))
 	h.host, h.Client = opened, clientOf("http://"+h.settings.Listen.HTTP, h.settings.Dir)
 	h.Orgs = h.Client.Orgs()

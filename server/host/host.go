@@ -40,6 +40,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/server/integrity"
+	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/server/webcert"
 )
 
@@ -54,6 +55,7 @@ type Host struct {
 	tokens   *auth.Tokens
 	unlock   func()
 	metrics  *metrics
+	disk     *monitor.Disk
 	own      http.Handler  // serves the host's own address
 	opening  chan struct{} // semaphore; opening an organization is processor-bound
 
@@ -91,7 +93,7 @@ func Open(s config.Settings, env config.Env) (*Host, error) {
 	env.Passwords = cmp.Or(env.Passwords, auth.NewPasswords(max(auth.DefaultConcurrentHashes, runtime.GOMAXPROCS(0)/2)))
 	h := &Host{settings: s, env: env.WithDefaults(), unlock: unlock, opening: make(chan struct{}, 2*runtime.GOMAXPROCS(0)),
 		orgs: map[string]*org{}, byServerName: map[string]*org{}, reserved: map[string]bool{}}
-	h.metrics = newMetrics(h)
+	h.metrics, h.disk = newMetrics(h), monitor.NewDisk(s.Dir, h.env.ProbeDisk)
 	if err = h.listen(); err == nil {
 		err = h.load()
 	}
@@ -200,6 +202,7 @@ func (h *Host) Run(ctx context.Context) error {
 	g.Go(func() error { return h.acceptNodes(ctx, h.sync, master.ListenSync) })
 	g.Go(func() error { return h.acceptNodes(ctx, h.raft, master.ListenRaft) })
 	g.Go(func() error { return h.https.Run(ctx) })
+	g.Go(func() error { return h.disk.Run(ctx) })
 	h.keepTending(ctx)
 	h.shutDownAll()       // ends event streams, which the HTTP server waits for
 	defer h.shutDownAll() // a request in progress may have created an organization

@@ -182,7 +182,7 @@ func TestHostNames(t *testing.T) {
 			t.Errorf("Host %s: %s, want %d", host, resp.Status, want)
 		}
 	}
-	r, w := httptest.NewRequest("GET", "https://acme.localhost/healthz", nil), httptest.NewRecorder()
+	r, w := httptest.NewRequest("GET", "https://acme.localhost/readyz", nil), httptest.NewRecorder()
 	r.TLS.ServerName = "globex.localhost"
 	if h.host.ServeHTTP(w, r); w.Code != http.StatusMisdirectedRequest {
 		t.Errorf("another server name: %d", w.Code)

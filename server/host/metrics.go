@@ -58,5 +58,6 @@ func newMetrics(h *Host) *metrics {
 			report(h.env.Now().Sub(cmp.Or(o.Usage.BackupAt, o.CreatedAt)).Seconds(), o.Name)
 		}
 	}, "org")
+	m.registry.MustRegister(healthMetrics(h)...)
 	return m
 }

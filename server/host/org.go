@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
@@ -34,17 +35,18 @@ const (
 
 // A record is the content of org.json.
 type record struct {
-	Format     int                `json:"format"`
-	State      api.OrgState       `json:"state"`
-	Reason     string             `json:"reason,omitempty"`
-	Setup      accounts.SetupLink `json:"setup,omitzero"`
-	Admin      string             `json:"admin,omitempty"`
-	CreatedAt  time.Time          `json:"created_at"`
-	Quota      api.OrgQuota       `json:"quota"`
-	Usage      api.OrgUsage       `json:"usage"`
-	Move       api.OrgMove        `json:"move,omitzero"`
-	OtherHosts bool               `json:"other_hosts,omitempty"` // another host may run it, with the same objects in the bucket
-	WakeAt     time.Time          `json:"wake_at"`               // in the past while it is open, so that it is reopened after a crash
+	Format     int                 `json:"format"`
+	State      api.OrgState        `json:"state"`
+	Reason     string              `json:"reason,omitempty"`
+	Setup      accounts.SetupLink  `json:"setup,omitzero"`
+	Admin      string              `json:"admin,omitempty"`
+	CreatedAt  time.Time           `json:"created_at"`
+	Quota      api.OrgQuota        `json:"quota"`
+	Usage      api.OrgUsage        `json:"usage"`
+	Health     server.HostedHealth `json:"health,omitzero"`
+	Move       api.OrgMove         `json:"move,omitzero"`
+	OtherHosts bool                `json:"other_hosts,omitempty"` // another host may run it, with the same objects in the bucket
+	WakeAt     time.Time           `json:"wake_at"`               // in the past while it is open, so that it is reopened after a crash
 }
 
 // A status is the state of an organization at one moment.
@@ -270,8 +272,12 @@ func (o *org) open() (err error) {
 
 func (o *org) measure(in *instance) {
 	usage, err := in.node.Usage(in.ctx)
+	current, healthErr := in.node.Health(in.ctx, o.status().Health)
 	busy := in.node.Busy()
 	o.update(func(s *status) {
+		if healthErr == nil && in.ctx.Err() == nil {
+			s.Health = current
+		}
 		if s.busy = busy; err == nil {
 			s.Usage = usage
 		}

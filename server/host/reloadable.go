@@ -23,13 +23,7 @@ func (r Reloadable) Close() error {
 }
 
 // Status implements [reload.Service].
-func (r Reloadable) Status(context.Context) (api.Status, error) {
-	s := api.Status{Ready: true, Role: "host", Site: r.Addresses().HTTP}
-	if p := r.env.ConfigProblem(); p != nil {
-		s.Problems = append(s.Problems, *p)
-	}
-	return s, nil
-}
+func (r Reloadable) Status(context.Context) (api.Status, error) { return statusOf(r.Host), nil }
 
 // Check also validates the settings file of each organization, and returns these files and those that they name.
 func (r Reloadable) Check(shared config.Settings) (files []string, err error) {

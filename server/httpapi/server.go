@@ -106,7 +106,7 @@ func (s *Server) allRoutes() []route {
 	return slices.Concat(routes, s.portalRoutes(routes), s.mcpRoutes(), s.pageRoutes(), s.inboundRoutes(), s.demoRoutes())
 }
 
-// Routes returns the pattern of every route, such as "GET /healthz", and whether it needs no authentication.
+// Routes returns the pattern of every route, such as "GET /readyz", and whether it needs no authentication.
 func (s *Server) Routes() map[string]bool {
 	isPublic := map[string]bool{}
 	for _, r := range s.allRoutes() {

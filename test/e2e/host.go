@@ -37,7 +37,7 @@ func (h *Host) Start(ctx context.Context) error {
 	return Await(ctx, "the host to start", func() (bool, error) {
 		c, err := h.Client()
 		h.Operator = c
-		return err == nil && c.Do(ctx, "GET", "/healthz", nil, nil) == nil, nil
+		return err == nil && c.Do(ctx, "GET", "/readyz", nil, nil) == nil, nil
 	})
 }
 

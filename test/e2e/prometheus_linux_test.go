@@ -30,21 +30,18 @@ var (
 	// ruleDurations matches the parts of a rule that hold durations: for, ranges, subquery steps and offsets.
 	ruleDurations = regexp.MustCompile(`(?m)^ *for: \w+|\[\d\w+(:\w+)?\]|offset \d\w+`)
 	duration      = regexp.MustCompile(`\d+[smhd]`)
-	// contactThreshold matches the time without contact after which a branch counts as unreachable.
-	contactThreshold = regexp.MustCompile(`tradepost_replication_peer_age_seconds\) > \d+`)
 )
 
-// speedUp divides the durations in a rule file by speedup. Of the thresholds, it divides only
-// contactThreshold. The others are compared with the intervals of the nodes, which are not sped up.
+// speedUp divides the durations in a rule file by speedup. The thresholds stay, because they are
+// compared with the intervals of the nodes, which are not sped up.
 func speedUp(t *testing.T, rules string) string {
-	rules = ruleDurations.ReplaceAllStringFunc(rules, func(part string) string {
+	return ruleDurations.ReplaceAllStringFunc(rules, func(part string) string {
 		return duration.ReplaceAllStringFunc(part, func(text string) string {
 			d, err := model.ParseDuration(text)
 			must(t, err)
 			return (d / speedup).String()
 		})
 	})
-	return contactThreshold.ReplaceAllString(rules, fmt.Sprint("$0 / ", speedup))
 }
 
 // A prometheusServer is a Prometheus process that scrapes nodes and evaluates the shipped rules, sped up.

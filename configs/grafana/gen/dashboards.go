@@ -83,10 +83,10 @@ func fleetPage() page {
 	}
 	return page{rows: []row{
 		{"", []panel{
-			stat("Nodes up", "none", "sum(up)"),
-			stat("Nodes down", "none", "sum(1 - up)").badAtOrAbove(1),
+			stat("Nodes healthy", "none", "sum(min by (peer) (tradepost_node_health) == bool 0)"),
+			stat("Nodes unavailable", "none", "sum(min by (peer) (tradepost_node_health) == bool 2)").badAtOrAbove(1),
 			stat("Failure tolerance", "none", "min(tradepost_autopilot_failure_tolerance)").goodAtOrAbove(1),
-			stat("Oldest pending edit", "s", "max(tradepost_outbox_oldest_age_seconds)").badAtOrAbove(900),
+			stat("Highest lag", "s", "max(min by (peer) (tradepost_node_lag_seconds))").badAtOrAbove(900),
 			stat("Last backup age", "s", "time() - max(tradepost_backup_timestamp_seconds > 0)").badAtOrAbove(36 * 3600),
 			stat("Next certificate expiry", "s", "min(tradepost_cert_expiry_timestamp_seconds) - time()").goodAtOrAbove(7 * 86400),
 		}},
@@ -94,11 +94,16 @@ func fleetPage() page {
 			table("Nodes", "max by (site, node, role, instance, version) (tradepost_node_info * on (instance) group_left (version) tradepost_build_info)"),
 			table("Firing alerts", `max by (alertname, severity, instance, peer_site) (ALERTS{alertstate="firing",job=~"$job|"})`),
 		}},
+		{"Sites (top 10)", []panel{
+			chart("Request latency, p95", "s", maxBy(`tradepost_node_request_latency_seconds{percentile="95"}`, "peer_site").top10()),
+			chart("WAN round trip", "s", maxBy("tradepost_node_rtt_seconds", "peer_site").top10()),
+			table("Problems", "max by (peer_site, peer, code) (tradepost_node_problem)"),
+		}},
 		{"Error budget burn rate, 1h window (1× exhausts the budget in 30 days)", burnPanels},
 		userWaitRow(),
 		{"Replication (top 10)", []panel{
-			chart("Replication lag", "s", labeledQuery("tradepost_replication_lag_seconds", "instance").top10()),
-			chart("Outbox depth", "short", labeledQuery("tradepost_outbox_depth", "instance").top10()),
+			chart("Replication lag", "s", labeledQuery("min by (peer_site) (tradepost_node_lag_seconds)", "peer_site").top10()),
+			chart("Edits to send", "short", maxBy(`tradepost_sync_backlog_changes{dir="out"}`, "peer_site").top10()),
 			chart("Time since last contact with a master", "s",
 				labeledQuery("min by (peer_site) (tradepost_replication_peer_age_seconds)", "peer_site").top10()),
 		}},

@@ -72,18 +72,10 @@
   series:
     - {name: 'tradepost_protocol_version_active', firing: 5+0x1441}
     - {name: 'tradepost_protocol_version_active{instance="b"}', firing: 4+0x1441, silent: 4+0x1400 5+0x40}
-- alert: NodeDrainedTooLong
-  at: 361
-  series:
-    - {name: 'tradepost_node_drained', firing: 1+0x361, silent: 1+0x300 0+0x60}
 - alert: ClockSkew
   at: 16
   series:
     - {name: 'tradepost_clock_offset_seconds', firing: -6+0x16, silent: 4+0x16}
-- alert: NodeProblem
-  at: 16
-  series:
-    - {name: 'tradepost_node_problem{code="clock_wrong"}', firing: 1+0x16, silent: 1 1 stale}
 - alert: DecisionPanicked
   at: 3
   series:
@@ -146,38 +138,17 @@
   at: 6
   series:
     - {name: 'tradepost_replication_blocked{reason="fenced"}', firing: 1+0x6, silent: 0+0x6}
-- alert: ReplicaStale
-  at: 6
-  series:
-    - {name: 'tradepost_replication_lag_seconds', firing: 40+0x6}
-    - {name: 'tradepost_gossip_members{state="alive"}', firing: 4+0x6, silent: 1+0x6}
-    - {name: 'tradepost_outbox_depth', firing: 0+0x6}
-    - {name: 'tradepost_node_info{role="replica"}', firing: 1+0x6}
-    - {name: 'tradepost_raft_is_leader{instance="b"}', firing: 1+0x6}
-- alert: ReplicaStale # the leader is lost after or before the alert starts
-  at: 10
-  series:
-    - {name: 'tradepost_replication_lag_seconds', firing: 40+0x10}
-    - {name: 'tradepost_gossip_members{state="alive"}', firing: 4+0x10}
-    - {name: 'tradepost_outbox_depth', firing: 0+0x10}
-    - {name: 'tradepost_node_info{role="replica"}', firing: 1+0x10}
-    - {name: 'tradepost_raft_is_leader{instance="b"}', firing: 1+0x6 0+0x3, silent: 0+0x10}
-- alert: ReplicaLagging
-  at: 11
-  series:
-    - {name: 'tradepost_replication_lag_seconds', firing: 1000+0x11}
-    - {name: 'tradepost_node_info{role="replica"}', firing: 1+0x11, silent: _}
 - alert: ReplicaUnreachable
-  at: 11
+  at: 16
   series:
-    - {name: 'tradepost_replication_peer_age_seconds{peer_site="lisbon"}', firing: 400+0x11}
-    - {name: 'tradepost_raft_is_leader', firing: 1+0x11}
-    - {name: 'tradepost_replication_peer_age_seconds{instance="b",peer_site="lisbon"}', firing: 400+0x11, silent: 200+0x11}
+    - {name: 'tradepost_replication_peer_age_seconds{peer_site="lisbon"}', firing: 40+0x16}
+    - {name: 'tradepost_raft_is_leader', firing: 1+0x16}
+    - {name: 'tradepost_replication_peer_age_seconds{instance="b",peer_site="lisbon"}', firing: 40+0x16, silent: 20+0x16}
 - alert: ReplicaUnreachable # without a leader, NoLeader reports the cause
-  at: 11
+  at: 16
   series:
-    - {name: 'tradepost_replication_peer_age_seconds{peer_site="lisbon"}', firing: 400+0x11}
-    - {name: 'tradepost_raft_is_leader', firing: 1+0x11, silent: 0+0x11}
+    - {name: 'tradepost_replication_peer_age_seconds{peer_site="lisbon"}', firing: 40+0x16}
+    - {name: 'tradepost_raft_is_leader', firing: 1+0x16, silent: 0+0x16}
 - alert: SyncStalled # a stall that ends is no alert, and neither is a long catch-up
   at: 6
   series:
@@ -434,3 +405,89 @@
     - {name: 'tradepost_outbox_ship_duration_seconds_bucket{wan="online",le="10.0"}', firing: 0+980x62, silent: 0+995x62}
     - {name: 'tradepost_outbox_ship_duration_seconds_count{wan="online"}', firing: 0+1000x62}
     - {name: 'tradepost_outbox_ship_duration_seconds_count{wan="offline"}', firing: 0+1000x62}
+- alert: NodeUnavailable
+  at: 2
+  series:
+    - {name: 'tradepost_node_problem{peer="4",peer_site="lisbon",code="disk_full"}', firing: 2+0x2, silent: _}
+    - {name: 'tradepost_node_problem{peer="4",peer_site="lisbon",code="drained"}', firing: 2+0x2}
+- alert: NodeProblem
+  at: 16
+  series:
+    - {name: 'tradepost_node_problem{peer="4",peer_site="lisbon",code="clock_wrong"}', firing: 1+0x16, silent: _}
+    - {name: 'tradepost_node_problem{peer="4",peer_site="lisbon",code="offline"}', firing: 1+0x16}
+- alert: NodeOutOfService
+  at: 361
+  series:
+    - {name: 'tradepost_node_problem{peer="4",peer_site="lisbon",code="drained"}', firing: 2+0x361, silent: _}
+- alert: RequestsSlow
+  at: 16
+  series:
+    - {name: 'tradepost_node_request_latency_seconds{peer="4",peer_site="lisbon",percentile="50"}', firing: 0.8+0x16, silent: 0.01+0x16}
+- alert: MetricsKeyExpiring
+  at: 6
+  series:
+    - {name: 'tradepost_metrics_key_expiry_timestamp_seconds{account="prometheus"}', firing: 86400+0x6, silent: 9000000+0x6}
+- alert: MasterNotScraped
+  at: 16
+  series:
+    - {name: 'tradepost_node_health{peer="1",peer_role="master"}', firing: 0+0x16}
+    - {name: 'tradepost_node_health{peer="2",peer_role="master"}', firing: 0+0x16, silent: _}
+    - {name: 'up{instance="b"}', firing: 1+0x16}
+- alert: ReplicaLagging
+  at: 11
+  series:
+    - {name: 'tradepost_node_lag_seconds{peer="4",peer_site="lisbon",peer_role="replica"}', firing: 1000+0x11, silent: 5+0x11}
+- alert: RoundTripHigh
+  at: 61
+  series:
+    - {name: 'tradepost_node_rtt_seconds{peer="4",peer_site="lisbon"}', firing: 4+0x61, silent: 0.7+0x61}
+- alert: HostUnavailable
+  at: 2
+  series:
+    - {name: 'tradepost_host_problem{code="disk_full"}', firing: 2+0x2, silent: _}
+- alert: HostProblem
+  at: 16
+  series:
+    - {name: 'tradepost_host_problem{code="web_cert_failed"}', firing: 1+0x16, silent: _}
+- alert: OrgFailed
+  at: 2
+  series:
+    - {name: 'tradepost_org_state{org="acme",state="failed"}', firing: 1+0x2, silent: _}
+- alert: OrgUnavailable
+  at: 3
+  series:
+    - {name: 'tradepost_org_problem{org="acme",code="no_leader"}', firing: 2+0x3, silent: _}
+- alert: OrgProblem
+  at: 16
+  series:
+    - {name: 'tradepost_org_problem{org="acme",code="cert_expiring"}', firing: 1+0x16, silent: _}
+- alert: OrgBackupFailing
+  at: 16
+  series:
+    - {name: 'tradepost_org_backup_failing{org="acme"}', firing: 1+0x16, silent: 0+0x16}
+- alert: OrgBackupLate
+  at: 31
+  series:
+    - {name: 'tradepost_org_backup_age_seconds{org="acme"}', firing: 8000+0x31, silent: 4000+0x31}
+    - {name: 'tradepost_org_backup_interval_seconds{org="acme"}', firing: 3600+0x31}
+- alert: OrgNearQuota
+  at: 16
+  series:
+    - {name: 'tradepost_org_usage{org="acme",resource="users"}', firing: 19+0x16}
+    - {name: 'tradepost_org_quota{org="acme",resource="users"}', firing: 20+0x16, silent: 0+0x16}
+- alert: OrgRateLimited
+  at: 16
+  series:
+    - {name: 'tradepost_org_requests_total{org="acme",result="rate_limited"}', firing: 0+600x16, silent: 0+0x16}
+- alert: OrgBranchUnreachable
+  at: 16
+  series:
+    - {name: 'tradepost_org_branch_problem{org="acme",site="lisbon",code="unreachable"}', firing: 2+0x16, silent: _}
+- alert: OrgBranchProblem
+  at: 16
+  series:
+    - {name: 'tradepost_org_branch_problem{org="acme",site="lisbon",code="disk_full"}', firing: 2+0x16, silent: _}
+- alert: OrgBranchCertExpiry
+  at: 16
+  series:
+    - {name: 'tradepost_org_branch_cert_expiry_timestamp_seconds{org="acme",site="lisbon"}', firing: 86400+0x16, silent: 9000000+0x16}

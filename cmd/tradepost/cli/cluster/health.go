@@ -77,7 +77,7 @@ func setupFindings(s api.Status, now time.Time) (out []preflight.Finding) {
 			out = append(out, preflight.Finding{Check: check, Severity: preflight.Warning, Detail: detail, Remedy: remedy})
 		}
 	}
-	warnIf(!s.FieldEncryption && s.Node != 0, "encrypted fields", "no encryption keys, so values cannot be entered or revealed",
+	warnIf(!s.FieldEncryption && s.Role != api.RoleHost, "encrypted fields", "no encryption keys, so values cannot be entered or revealed",
 		"Nodes get the keys from a master. On a restored master, run tradepost backup restore --keys-only.")
 	if r := s.ReplicaStatus; r != nil {
 		offset := time.Duration(r.OffsetMillis) * time.Millisecond

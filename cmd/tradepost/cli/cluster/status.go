@@ -47,6 +47,9 @@ traffic by day. NODE is a node number, site name or host name.`,
 		if err := cl.Diagnostics().Status(cmd.Context(), &s.Status); err != nil {
 			return err
 		}
+		if s.Role == api.RoleHost {
+			return ReportFindings(c, StatusFindings(s.Status, c.Now()), detailed, "the host is unavailable")
+		}
 		if s.Nodes, err = cl.Nodes().List(cmd.Context()); err != nil { // a node that is not ready must still show its own status
 			s.NodesError = err.Error()
 		}
