@@ -1,10 +1,9 @@
 # Example master configuration: tradepost serve --config configs/master.yaml
 dir: /var/lib/tradepost
-city: Amsterdam
-listen:
+url: https://hq1.example.com # see docs/operations/urls.md
+listen:                 # optional; by default, all interfaces and no gossip
   sync: 10.1.0.11:7400  # for replicas and joining nodes
   raft: 10.1.0.11:7401  # for the other masters
-  http: 127.0.0.1:8400  # for remote access, use :8400 and set web_cert and web_key, or behind_proxy: true
   gossip: 10.1.0.11:7946
 log_level: info
 log_format: json
@@ -28,7 +27,6 @@ sign_in:                # user sign-in; see docs/administration/authentication.m
   idle_timeout: 30m     # session idle timeout
   max_age: 12h          # maximum session lifetime
   openid: []            # OpenID Connect identity providers
-url: ""         # public URL of this node, e.g. https://hq.example.com; see docs/operations/urls.md
 files:                  # see docs/operations/files.md
   bucket: ""            # e.g. s3://bucket/prefix?endpoint=https://s3.example.com; empty: the data directory
   credentials_file: ""  # e.g. ~/.aws/credentials

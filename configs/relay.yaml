@@ -1,9 +1,8 @@
 # Example configuration of a relay, a replica that serves nearby replicas: tradepost serve --config configs/relay.yaml
 dir: /var/lib/tradepost
-city: Nairobi
+url: https://nairobi.crm.internal # see docs/operations/urls.md
 relay: true             # serve other replicas at the sync address
 listen:
-  http: 127.0.0.1:8400  # for remote access, use :8400 and set web_cert and web_key, or behind_proxy: true
   sync: 10.8.0.5:7400
 advertise:
   sync: nairobi.example:7400 # set if replicas connect to a different address

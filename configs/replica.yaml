@@ -1,8 +1,6 @@
 # Example replica configuration: tradepost serve --config configs/replica.yaml
 dir: /var/lib/tradepost
-city: Lisbon
-listen:
-  http: 127.0.0.1:8400  # for remote access, use :8400 and set web_cert and web_key, or behind_proxy: true
+url: https://lisbon.crm.internal # see docs/operations/urls.md
 masters:                # in addition to the masters learned when joining
   - hq1.example:7400
   - hq2.example:7400
@@ -30,6 +28,5 @@ sign_in:                # user sign-in; see docs/administration/authentication.m
   idle_timeout: 30m     # session idle timeout
   max_age: 12h          # maximum session lifetime
   openid: []            # OpenID Connect identity providers
-url: ""         # public URL of this node, e.g. https://lisbon.example.com; see docs/operations/urls.md
 backup:                 # see docs/operations/second-copy.md
   target: ""            # directory on a USB disk or NAS for a second copy of unsent work

@@ -24,7 +24,7 @@ func testConfig(n *fakeNet, node uint32) Config {
 	return Config{
 		Meta: Meta{
 			Node: node, Role: "replica", Site: fmt.Sprintf("site-%d", node),
-			SyncAddr: fmt.Sprintf("site-%d:7001", node), HTTPAddr: fmt.Sprintf("https://site-%d", node),
+			SyncAddr: fmt.Sprintf("site-%d:7001", node),
 		},
 		Key:       testKey,
 		Label:     "cluster-a",

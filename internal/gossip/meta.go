@@ -27,7 +27,6 @@ type Meta struct {
 	Role     string // for example "master" or "replica"; at most MaxRoleBytes
 	Site     string // at most MaxSiteBytes
 	SyncAddr string // address of the sync port; at most MaxAddressBytes
-	HTTPAddr string // address or URL of the HTTP port; at most MaxAddressBytes
 }
 
 func (m Meta) validate() error {
@@ -37,7 +36,7 @@ func (m Meta) validate() error {
 // An announcement is the metadata of a memberlist node:
 //
 //	│ version <1b> │ flags <1b> │ node <uvarint> │
-//	│ len <1b> role │ len <1b> site │ len <1b> sync │ len <1b> http │ len <1b> gossip │
+//	│ len <1b> role │ len <1b> site │ len <1b> sync │ len <1b> gossip │
 //
 // Version is 1. Flag bit 0 says that the node is leaving; the other bits are 0.
 // A node may announce a newer version only when every node understands it.
@@ -126,7 +125,6 @@ func (a *announcement) stringFields() []stringField {
 		{"role", &a.Role, MaxRoleBytes},
 		{"site", &a.Site, MaxSiteBytes},
 		{"sync", &a.SyncAddr, MaxAddressBytes},
-		{"http", &a.HTTPAddr, MaxAddressBytes},
 		{"gossip", &a.GossipAddr, MaxAddressBytes},
 	}
 }

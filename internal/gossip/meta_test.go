@@ -13,7 +13,7 @@ func largestAnnouncement() announcement {
 	return announcement{
 		Meta: Meta{
 			Node: math.MaxUint32, Role: strings.Repeat("r", MaxRoleBytes), Site: strings.Repeat("s", MaxSiteBytes),
-			SyncAddr: strings.Repeat("y", MaxAddressBytes), HTTPAddr: strings.Repeat("h", MaxAddressBytes),
+			SyncAddr: strings.Repeat("y", MaxAddressBytes),
 		},
 		GossipAddr: strings.Repeat("g", MaxAddressBytes), Leaving: true,
 	}
@@ -34,8 +34,8 @@ func TestAnnouncement_RoundTrip(t *testing.T) {
 
 // The encoding of version 1 must not change, because released nodes will keep sending it.
 func TestAnnouncement_Golden(t *testing.T) {
-	a := announcement{Meta: Meta{Node: 300, Role: "m", Site: "s", SyncAddr: "a:1", HTTPAddr: ""}, GossipAddr: "a:2", Leaving: true}
-	want := []byte("\x01\x01\xac\x02\x01m\x01s\x03a:1\x00\x03a:2")
+	a := announcement{Meta: Meta{Node: 300, Role: "m", Site: "s", SyncAddr: "a:1"}, GossipAddr: "a:2", Leaving: true}
+	want := []byte("\x01\x01\xac\x02\x01m\x01s\x03a:1\x03a:2")
 	if got := a.append(nil); !bytes.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -13,6 +13,7 @@ external:
   type: LoadBalancer
 
 # Same keys as tradepost.yaml; the chart sets dir, listen and advertise.sync|raft. Port 8400 has no TLS: put an Ingress in front.
+# Set `url` here to the address of your Ingress, such as https://crm.example.com. Links in emails need it.
 settings:
   log_format: json
 
