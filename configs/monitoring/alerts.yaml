@@ -209,7 +209,7 @@ groups:
         annotations:
           summary: "The node of {{ $labels.peer_site }} is frozen: two disks use its identity"
           impact: "Edits from this site are refused and do not reach other sites."
-          description: "No data is lost. Run `tradepost node list` on a master to see when the node was frozen. Stop all copies of the node except one, then run `tradepost node thaw NODE` on the leader. See docs/operations/runbooks.md for how the edits from both disks are recovered."
+          description: "No data is lost. Run `tradepost status NODE` on a master to see when the node was frozen. Stop all copies of the node except one, then run `tradepost node thaw NODE` on the leader. See docs/operations/runbooks.md for how the edits from both disks are recovered."
       - alert: NodeRejected
         expr: tradepost_replication_blocked > 0
         for: 5m

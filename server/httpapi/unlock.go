@@ -84,6 +84,9 @@ func ServeUntilUnlocked(ctx context.Context, listener net.Listener, keys Unlocke
 			if err := ca.Serve(w, r); err != nil {
 				http.Error(w, err.Error(), ProblemOf(err).Status)
 			}
+		case r.URL.Path == "/livez": // a proxy must keep sending users to the unlock page
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(api.ProbeResult{Status: "live"})
 		case r.URL.Path == "/signin/page.css":
 			w.Header().Set("Cache-Control", "max-age=3600") // the last page needs it while nothing listens
 			http.ServeFileFS(w, r, pageFiles, "page/page.css")

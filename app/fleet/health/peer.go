@@ -1,6 +1,7 @@
 package health
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -36,16 +37,19 @@ func OfPeer(p Peer) api.Health {
 	return Of(problems...)
 }
 
-func (p Peer) reported() []api.NodeProblem {
+func (p Peer) reported() (problems []api.NodeProblem) {
 	if p.Report == nil || p.Reachability == api.ReachabilityUnknown {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.Report.Problems), func(problem api.NodeProblem) bool {
-		if p.Reachability == api.Unreachable {
-			return !isStorageFailure(problem) // which may be why the node is silent
+	for _, problem := range p.Report.Problems {
+		// A storage failure may be why a node is silent.
+		if isStorageFailure(problem) || p.Reachability == api.Reachable && !slices.Contains(observedCodes, problem.Code) {
+			problem.Message = fmt.Sprintf("%.500s", problem.Message)
+			problem.Remedy = fmt.Sprintf("That node suggests: %.500s", problem.Remedy) // it may have been stolen
+			problems = append(problems, problem)
 		}
-		return slices.Contains(observedCodes, problem.Code)
-	})
+	}
+	return problems
 }
 
 func (p Peer) observed() (problems []api.NodeProblem) {
