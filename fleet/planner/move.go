@@ -178,7 +178,8 @@ func (spec *Spec) addRoutes(m *planfile.Move, problem *placement.Problem, before
 	}
 	grantTerritories(m, spec.cluster.Offices, servedOffices)
 	if len(m.NewOffices) > 0 {
-		m.Notes = append(m.Notes, fmt.Sprintf("These sites get a territory of the same name: %s. Both are created if necessary. "+
+		m.Notes = append(m.Notes, fmt.Sprintf("These sites get the territory of the same name, with any customers in it: %s. "+
+			"Both are created if necessary. "+
 			"Assign each office's users to its site, and its existing customers to its territory.",
 			strings.Join(slices.Sorted(maps.Keys(m.NewOffices)), ", ")))
 	}

@@ -55,7 +55,7 @@ var columnsByHeader = map[string]column{
 // a plan that the user has tried to rule out.
 var (
 	markLikeHeader = regexp.MustCompile(`(?i)unrel|reliab|offline|\bmasters?\b|\bnat\b`)
-	markLikeValue  = regexp.MustCompile(`(?i)^(unreliable|nat|cloud)$`)
+	markLikeValue  = regexp.MustCompile(`(?i)unreliable|(?-i:\bNAT\b)|^(nat|cloud|satellite|poor)$`)
 )
 
 // A row holds the trimmed cells of one line.
@@ -99,7 +99,7 @@ func readRows(data []byte) (rows []row, ignored []string, problems Problems) {
 			for i, cell := range cells {
 				next.cells[columns[i]] = strings.TrimSpace(cell)
 				if value := next.cells[columns[i]]; columns[i] == "" && markLikeValue.MatchString(value) {
-					message := fmt.Sprintf("%q is in an unknown column: add the column %s, and write yes there", value, strings.ToLower(value))
+					message := fmt.Sprintf("%q is in an unknown column: write yes in a column named unreliable, nat or cloud instead", value)
 					problems = append(problems, Problem{line, message})
 				}
 			}

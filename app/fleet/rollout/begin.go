@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
@@ -107,7 +108,8 @@ func CheckConsent(m *planfile.Move, c planfile.Cluster, given planfile.Consent) 
 	if len(effects) == 0 {
 		return nil
 	}
-	return planError(CodeNeedsConsent, "%s. Nothing was changed. To accept this, pass %s",
+	return planError(CodeNeedsConsent, "%s. Check where the list or spec puts the head office and allows masters, "+
+		"or, to accept this, pass %s",
 		strings.Join(effects, "; "), strings.Join(flags, " "))
 }
 
@@ -173,7 +175,11 @@ func (s *State) newSiteOps(p *planfile.Plan, newID func() crm.RecordID) (ops []c
 			grant = []crm.Input{{Field: crm.SiteTerritories, Value: crm.ChoicesValue(name)}, text(crm.SiteHome, name)}
 		}
 		if site, exists := s.sites[name]; !exists {
-			create(crm.EntitySite, append(grant, text(crm.SiteName, name), text(crm.SiteCity, offices[name].City))...)
+			cells := []crm.Input{text(crm.SiteName, name), text(crm.SiteCity, offices[name].City)}
+			if city, _, err := atlas.Find(offices[name].City, ""); err == nil { // a spec can name any location
+				cells = append(cells, text(crm.SiteCountry, city.Country), text(crm.SiteTimeZone, city.TimeZone()))
+			}
+			create(crm.EntitySite, append(cells, grant...)...)
 		} else if grant != nil {
 			ops = append(ops, s.patch(crm.EntitySite, site.id, grant...))
 		}
