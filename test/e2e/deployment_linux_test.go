@@ -14,6 +14,8 @@ import (
 	"github.com/tradepost-crm/tradepost/test/acmetest"
 )
 
+const healthy = `\bhealthy\b`
+
 // A guide holds the commands of the deployment guide that have not been run yet.
 type guide struct {
 	t     *testing.T
@@ -54,8 +56,13 @@ func (g *guide) addNodes(master *machine, machines ...*machine) (restart func())
 		g.t.Fatalf("node add printed %d commands, want %d", len(printed), len(machines))
 	}
 	for i, m := range machines {
-		_, stop := m.start(strings.Replace(g.next(m), "tradepost join TOKEN --start", printed[i], 1), `Sign in at`)
-		restart = func() { stop(); m.start("tradepost serve", `Sign in at`) }
+		_, stop := m.start(strings.Replace(g.next(m), "tradepost join TOKEN --start", printed[i], 1), `Initialized`)
+		m.await("tradepost status", healthy)
+		restart = func() {
+			stop()
+			m.start("tradepost serve", `\S`)
+			m.await("tradepost user list", "grace@")
+		}
 	}
 	return restart
 }
@@ -125,11 +132,12 @@ func TestDeploymentGuide(t *testing.T) {
 	const lisbonURL = "https://lisbon.crm.internal"
 
 	setupLink, _ := n.hq1.start(g.next(n.hq1), `https://hq1\.example\.com/\S*#\S+`)
+	n.hq1.await("tradepost status", healthy)
 	n.laptop.run(visit(t, "setup", setupLink))
 	g.addNodes(n.hq1, n.hq2, n.hq3)
 	restartLisbon := g.addNodes(n.hq1, n.lisbon)
 	restartLagos := g.addNodes(n.hq1, n.lagos)
-	t.Log("\n" + n.hq2.await("tradepost node list", `(?s)(\bhealthy\b.*){5}`))
+	t.Log("\n" + n.hq2.await("tradepost node list", "(?s)("+healthy+".*){5}"))
 
 	invitation := regexp.MustCompile(lisbonURL + `/\S*#\S+`).FindString(n.hq1.run(g.next(n.hq1)))
 	if _, err := n.laptop.try(visit(t, "accept", invitation)); !strings.Contains(fmt.Sprint(err), "ERR_CERT_AUTHORITY_INVALID") {
@@ -143,9 +151,9 @@ func TestDeploymentGuide(t *testing.T) {
 
 	restartLagos()
 	n.lagos.write("offer.txt", "40 nets")
-	n.lagos.run("tradepost record create account name='Lekki Nets'")
-	n.lagos.run("tradepost record file add account 'Lekki Nets' offer.txt")
-	n.hq3.await("tradepost record file get account 'Lekki Nets' offer.txt", "40 nets")
+	account := n.lagos.run("tradepost record create account name='Lekki Nets'")
+	file := n.lagos.run("tradepost record file add account " + strings.TrimSpace(account) + " offer.txt")
+	n.hq3.await("tradepost record file get "+strings.TrimSpace(file), "40 nets")
 	if held := n.lagos.run("tradepost record list account"); strings.Contains(held, "Tejo Tiles") {
 		t.Errorf("Lagos holds a customer of Lisbon:\n%s", held)
 	}
