@@ -348,26 +348,6 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="VersionSkew",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_node_drained{job="tradepost",instance="a"}
-          values: 1+0x361
-      interval: 1m
-      name: NodeDrainedTooLong fires
-      promql_expr_test:
-        - eval_time: 361m
-          exp_samples:
-            - value: 1
-          expr: count(ALERTS{alertname="NodeDrainedTooLong",alertstate="firing"}) or vector(0)
-    - input_series:
-        - series: tradepost_node_drained{job="tradepost",instance="a"}
-          values: 1+0x300 0+0x60
-      interval: 1m
-      name: NodeDrainedTooLong is silent
-      promql_expr_test:
-        - eval_time: 361m
-          exp_samples:
-            - value: 0
-          expr: count(ALERTS{alertname="NodeDrainedTooLong",alertstate="firing"}) or vector(0)
-    - input_series:
         - series: tradepost_clock_offset_seconds{job="tradepost",instance="a"}
           values: -6+0x16
       interval: 1m
@@ -387,26 +367,6 @@ tests:
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="ClockSkew",alertstate="firing"}) or vector(0)
-    - input_series:
-        - series: tradepost_node_problem{job="tradepost",instance="a",code="clock_wrong"}
-          values: 1+0x16
-      interval: 1m
-      name: NodeProblem fires
-      promql_expr_test:
-        - eval_time: 16m
-          exp_samples:
-            - value: 1
-          expr: count(ALERTS{alertname="NodeProblem",alertstate="firing"}) or vector(0)
-    - input_series:
-        - series: tradepost_node_problem{job="tradepost",instance="a",code="clock_wrong"}
-          values: 1 1 stale
-      interval: 1m
-      name: NodeProblem is silent
-      promql_expr_test:
-        - eval_time: 16m
-          exp_samples:
-            - value: 0
-          expr: count(ALERTS{alertname="NodeProblem",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_decisions_panicked_total{job="tradepost",instance="a"}
           values: 0 0 1 1
@@ -704,150 +664,54 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="NodeRejected",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
-          values: 40+0x6
-        - series: tradepost_gossip_members{job="tradepost",instance="a",state="alive"}
-          values: 4+0x6
-        - series: tradepost_outbox_depth{job="tradepost",instance="a"}
-          values: 0+0x6
-        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
-          values: 1+0x6
-        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
-          values: 1+0x6
-      interval: 1m
-      name: ReplicaStale fires
-      promql_expr_test:
-        - eval_time: 6m
-          exp_samples:
-            - value: 1
-          expr: count(ALERTS{alertname="ReplicaStale",alertstate="firing"}) or vector(0)
-    - input_series:
-        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
-          values: 40+0x6
-        - series: tradepost_gossip_members{job="tradepost",instance="a",state="alive"}
-          values: 1+0x6
-        - series: tradepost_outbox_depth{job="tradepost",instance="a"}
-          values: 0+0x6
-        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
-          values: 1+0x6
-        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
-          values: 1+0x6
-      interval: 1m
-      name: ReplicaStale is silent
-      promql_expr_test:
-        - eval_time: 6m
-          exp_samples:
-            - value: 0
-          expr: count(ALERTS{alertname="ReplicaStale",alertstate="firing"}) or vector(0)
-    - input_series:
-        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
-          values: 40+0x10
-        - series: tradepost_gossip_members{job="tradepost",instance="a",state="alive"}
-          values: 4+0x10
-        - series: tradepost_outbox_depth{job="tradepost",instance="a"}
-          values: 0+0x10
-        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
-          values: 1+0x10
-        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
-          values: 1+0x6 0+0x3
-      interval: 1m
-      name: ReplicaStale fires
-      promql_expr_test:
-        - eval_time: 10m
-          exp_samples:
-            - value: 1
-          expr: count(ALERTS{alertname="ReplicaStale",alertstate="firing"}) or vector(0)
-    - input_series:
-        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
-          values: 40+0x10
-        - series: tradepost_gossip_members{job="tradepost",instance="a",state="alive"}
-          values: 4+0x10
-        - series: tradepost_outbox_depth{job="tradepost",instance="a"}
-          values: 0+0x10
-        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
-          values: 1+0x10
-        - series: tradepost_raft_is_leader{job="tradepost",instance="b"}
-          values: 0+0x10
-      interval: 1m
-      name: ReplicaStale is silent
-      promql_expr_test:
-        - eval_time: 10m
-          exp_samples:
-            - value: 0
-          expr: count(ALERTS{alertname="ReplicaStale",alertstate="firing"}) or vector(0)
-    - input_series:
-        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
-          values: 1000+0x11
-        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
-          values: 1+0x11
-      interval: 1m
-      name: ReplicaLagging fires
-      promql_expr_test:
-        - eval_time: 11m
-          exp_samples:
-            - value: 1
-          expr: count(ALERTS{alertname="ReplicaLagging",alertstate="firing"}) or vector(0)
-    - input_series:
-        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
-          values: 1000+0x11
-        - series: tradepost_node_info{job="tradepost",instance="a",role="replica"}
-          values: _
-      interval: 1m
-      name: ReplicaLagging is silent
-      promql_expr_test:
-        - eval_time: 11m
-          exp_samples:
-            - value: 0
-          expr: count(ALERTS{alertname="ReplicaLagging",alertstate="firing"}) or vector(0)
-    - input_series:
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
-          values: 400+0x11
+          values: 40+0x16
         - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
-          values: 1+0x11
+          values: 1+0x16
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="b",peer_site="lisbon"}
-          values: 400+0x11
+          values: 40+0x16
       interval: 1m
       name: ReplicaUnreachable fires
       promql_expr_test:
-        - eval_time: 11m
+        - eval_time: 16m
           exp_samples:
             - value: 1
           expr: count(ALERTS{alertname="ReplicaUnreachable",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
-          values: 400+0x11
+          values: 40+0x16
         - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
-          values: 1+0x11
+          values: 1+0x16
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="b",peer_site="lisbon"}
-          values: 200+0x11
+          values: 20+0x16
       interval: 1m
       name: ReplicaUnreachable is silent
       promql_expr_test:
-        - eval_time: 11m
+        - eval_time: 16m
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="ReplicaUnreachable",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
-          values: 400+0x11
+          values: 40+0x16
         - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
-          values: 1+0x11
+          values: 1+0x16
       interval: 1m
       name: ReplicaUnreachable fires
       promql_expr_test:
-        - eval_time: 11m
+        - eval_time: 16m
           exp_samples:
             - value: 1
           expr: count(ALERTS{alertname="ReplicaUnreachable",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
-          values: 400+0x11
+          values: 40+0x16
         - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
-          values: 0+0x11
+          values: 0+0x16
       interval: 1m
       name: ReplicaUnreachable is silent
       promql_expr_test:
-        - eval_time: 11m
+        - eval_time: 16m
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="ReplicaUnreachable",alertstate="firing"}) or vector(0)
@@ -2087,3 +1951,427 @@ tests:
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="ShippingSlowBurn",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_problem{job="tradepost",instance="a",peer="4",peer_site="lisbon",code="disk_full"}
+          values: 2+0x2
+        - series: tradepost_node_problem{job="tradepost",instance="a",peer="4",peer_site="lisbon",code="drained"}
+          values: 2+0x2
+      interval: 1m
+      name: NodeUnavailable fires
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="NodeUnavailable",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_problem{job="tradepost",instance="a",peer="4",peer_site="lisbon",code="disk_full"}
+          values: _
+        - series: tradepost_node_problem{job="tradepost",instance="a",peer="4",peer_site="lisbon",code="drained"}
+          values: 2+0x2
+      interval: 1m
+      name: NodeUnavailable is silent
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="NodeUnavailable",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_problem{job="tradepost",instance="a",peer="4",peer_site="lisbon",code="clock_wrong"}
+          values: 1+0x16
+        - series: tradepost_node_problem{job="tradepost",instance="a",peer="4",peer_site="lisbon",code="offline"}
+          values: 1+0x16
+      interval: 1m
+      name: NodeProblem fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="NodeProblem",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_problem{job="tradepost",instance="a",peer="4",peer_site="lisbon",code="clock_wrong"}
+          values: _
+        - series: tradepost_node_problem{job="tradepost",instance="a",peer="4",peer_site="lisbon",code="offline"}
+          values: 1+0x16
+      interval: 1m
+      name: NodeProblem is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="NodeProblem",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_problem{job="tradepost",instance="a",peer="4",peer_site="lisbon",code="drained"}
+          values: 2+0x361
+      interval: 1m
+      name: NodeOutOfService fires
+      promql_expr_test:
+        - eval_time: 361m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="NodeOutOfService",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_problem{job="tradepost",instance="a",peer="4",peer_site="lisbon",code="drained"}
+          values: _
+      interval: 1m
+      name: NodeOutOfService is silent
+      promql_expr_test:
+        - eval_time: 361m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="NodeOutOfService",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_request_latency_seconds{job="tradepost",instance="a",peer="4",peer_site="lisbon",percentile="50"}
+          values: 0.8+0x16
+      interval: 1m
+      name: RequestsSlow fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="RequestsSlow",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_request_latency_seconds{job="tradepost",instance="a",peer="4",peer_site="lisbon",percentile="50"}
+          values: 0.01+0x16
+      interval: 1m
+      name: RequestsSlow is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="RequestsSlow",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_metrics_key_expiry_timestamp_seconds{job="tradepost",instance="a",account="prometheus"}
+          values: 86400+0x6
+      interval: 1m
+      name: MetricsKeyExpiring fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="MetricsKeyExpiring",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_metrics_key_expiry_timestamp_seconds{job="tradepost",instance="a",account="prometheus"}
+          values: 9000000+0x6
+      interval: 1m
+      name: MetricsKeyExpiring is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="MetricsKeyExpiring",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_health{job="tradepost",instance="a",peer="1",peer_role="master"}
+          values: 0+0x16
+        - series: tradepost_node_health{job="tradepost",instance="a",peer="2",peer_role="master"}
+          values: 0+0x16
+        - series: up{job="tradepost",instance="b"}
+          values: 1+0x16
+      interval: 1m
+      name: MasterNotScraped fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="MasterNotScraped",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_health{job="tradepost",instance="a",peer="1",peer_role="master"}
+          values: 0+0x16
+        - series: tradepost_node_health{job="tradepost",instance="a",peer="2",peer_role="master"}
+          values: _
+        - series: up{job="tradepost",instance="b"}
+          values: 1+0x16
+      interval: 1m
+      name: MasterNotScraped is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="MasterNotScraped",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_lag_seconds{job="tradepost",instance="a",peer="4",peer_site="lisbon",peer_role="replica"}
+          values: 1000+0x11
+      interval: 1m
+      name: ReplicaLagging fires
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ReplicaLagging",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_lag_seconds{job="tradepost",instance="a",peer="4",peer_site="lisbon",peer_role="replica"}
+          values: 5+0x11
+      interval: 1m
+      name: ReplicaLagging is silent
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ReplicaLagging",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_rtt_seconds{job="tradepost",instance="a",peer="4",peer_site="lisbon"}
+          values: 4+0x61
+      interval: 1m
+      name: RoundTripHigh fires
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="RoundTripHigh",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_rtt_seconds{job="tradepost",instance="a",peer="4",peer_site="lisbon"}
+          values: 0.7+0x61
+      interval: 1m
+      name: RoundTripHigh is silent
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="RoundTripHigh",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_host_problem{job="tradepost",instance="a",code="disk_full"}
+          values: 2+0x2
+      interval: 1m
+      name: HostUnavailable fires
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="HostUnavailable",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_host_problem{job="tradepost",instance="a",code="disk_full"}
+          values: _
+      interval: 1m
+      name: HostUnavailable is silent
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="HostUnavailable",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_host_problem{job="tradepost",instance="a",code="web_cert_failed"}
+          values: 1+0x16
+      interval: 1m
+      name: HostProblem fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="HostProblem",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_host_problem{job="tradepost",instance="a",code="web_cert_failed"}
+          values: _
+      interval: 1m
+      name: HostProblem is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="HostProblem",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_state{job="tradepost",instance="a",org="acme",state="failed"}
+          values: 1+0x2
+      interval: 1m
+      name: OrgFailed fires
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OrgFailed",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_state{job="tradepost",instance="a",org="acme",state="failed"}
+          values: _
+      interval: 1m
+      name: OrgFailed is silent
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OrgFailed",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_problem{job="tradepost",instance="a",org="acme",code="no_leader"}
+          values: 2+0x3
+      interval: 1m
+      name: OrgUnavailable fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OrgUnavailable",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_problem{job="tradepost",instance="a",org="acme",code="no_leader"}
+          values: _
+      interval: 1m
+      name: OrgUnavailable is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OrgUnavailable",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_problem{job="tradepost",instance="a",org="acme",code="cert_expiring"}
+          values: 1+0x16
+      interval: 1m
+      name: OrgProblem fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OrgProblem",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_problem{job="tradepost",instance="a",org="acme",code="cert_expiring"}
+          values: _
+      interval: 1m
+      name: OrgProblem is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OrgProblem",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_backup_failing{job="tradepost",instance="a",org="acme"}
+          values: 1+0x16
+      interval: 1m
+      name: OrgBackupFailing fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OrgBackupFailing",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_backup_failing{job="tradepost",instance="a",org="acme"}
+          values: 0+0x16
+      interval: 1m
+      name: OrgBackupFailing is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OrgBackupFailing",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_backup_age_seconds{job="tradepost",instance="a",org="acme"}
+          values: 8000+0x31
+        - series: tradepost_org_backup_interval_seconds{job="tradepost",instance="a",org="acme"}
+          values: 3600+0x31
+      interval: 1m
+      name: OrgBackupLate fires
+      promql_expr_test:
+        - eval_time: 31m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OrgBackupLate",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_backup_age_seconds{job="tradepost",instance="a",org="acme"}
+          values: 4000+0x31
+        - series: tradepost_org_backup_interval_seconds{job="tradepost",instance="a",org="acme"}
+          values: 3600+0x31
+      interval: 1m
+      name: OrgBackupLate is silent
+      promql_expr_test:
+        - eval_time: 31m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OrgBackupLate",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_usage{job="tradepost",instance="a",org="acme",resource="users"}
+          values: 19+0x16
+        - series: tradepost_org_quota{job="tradepost",instance="a",org="acme",resource="users"}
+          values: 20+0x16
+      interval: 1m
+      name: OrgNearQuota fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OrgNearQuota",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_usage{job="tradepost",instance="a",org="acme",resource="users"}
+          values: 19+0x16
+        - series: tradepost_org_quota{job="tradepost",instance="a",org="acme",resource="users"}
+          values: 0+0x16
+      interval: 1m
+      name: OrgNearQuota is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OrgNearQuota",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_requests_total{job="tradepost",instance="a",org="acme",result="rate_limited"}
+          values: 0+600x16
+      interval: 1m
+      name: OrgRateLimited fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OrgRateLimited",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_requests_total{job="tradepost",instance="a",org="acme",result="rate_limited"}
+          values: 0+0x16
+      interval: 1m
+      name: OrgRateLimited is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OrgRateLimited",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_branch_problem{job="tradepost",instance="a",org="acme",site="lisbon",code="unreachable"}
+          values: 2+0x16
+      interval: 1m
+      name: OrgBranchUnreachable fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OrgBranchUnreachable",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_branch_problem{job="tradepost",instance="a",org="acme",site="lisbon",code="unreachable"}
+          values: _
+      interval: 1m
+      name: OrgBranchUnreachable is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OrgBranchUnreachable",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_branch_problem{job="tradepost",instance="a",org="acme",site="lisbon",code="disk_full"}
+          values: 2+0x16
+      interval: 1m
+      name: OrgBranchProblem fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OrgBranchProblem",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_branch_problem{job="tradepost",instance="a",org="acme",site="lisbon",code="disk_full"}
+          values: _
+      interval: 1m
+      name: OrgBranchProblem is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OrgBranchProblem",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_branch_cert_expiry_timestamp_seconds{job="tradepost",instance="a",org="acme",site="lisbon"}
+          values: 86400+0x16
+      interval: 1m
+      name: OrgBranchCertExpiry fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OrgBranchCertExpiry",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_branch_cert_expiry_timestamp_seconds{job="tradepost",instance="a",org="acme",site="lisbon"}
+          values: 9000000+0x16
+      interval: 1m
+      name: OrgBranchCertExpiry is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OrgBranchCertExpiry",alertstate="firing"}) or vector(0)

@@ -213,6 +213,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/open", message: "Open" });
   i18n.t({ id: "choice/own", message: "Own" });
   i18n.t({ id: "choice/rejected", message: "Rejected" });
+  i18n.t({ id: "choice/relay", message: "Relay" });
   i18n.t({ id: "choice/removed", message: "Removed" });
   i18n.t({ id: "choice/replica", message: "Replica" });
   i18n.t({ id: "choice/required", message: "Required" });
@@ -290,7 +291,6 @@ export function builtinLabels() {
   i18n.t({ id: "label/Channel", message: "Channel" });
   i18n.t({ id: "label/Checksum", message: "Checksum" });
   i18n.t({ id: "label/City", message: "City" });
-  i18n.t({ id: "label/Client URL", message: "Client URL" });
   i18n.t({ id: "label/Close date", message: "Close date" });
   i18n.t({ id: "label/Closed date", message: "Closed date" });
   i18n.t({ id: "label/Code", message: "Code" });
@@ -432,7 +432,6 @@ export function builtinLabels() {
   i18n.t({ id: "label/Granted without approval", message: "Granted without approval" });
   i18n.t({ id: "label/Group by", message: "Group by" });
   i18n.t({ id: "label/HTML body", message: "HTML body" });
-  i18n.t({ id: "label/HTTP address", message: "HTTP address" });
   i18n.t({ id: "label/Hash", message: "Hash" });
   i18n.t({ id: "label/Held email", message: "Held email" });
   i18n.t({ id: "label/Held emails", message: "Held emails" });
@@ -564,6 +563,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Plan", message: "Plan" });
   i18n.t({ id: "label/Points", message: "Points" });
   i18n.t({ id: "label/Portal access", message: "Portal access" });
+  i18n.t({ id: "label/Portal color", message: "Portal color" });
   i18n.t({ id: "label/Position", message: "Position" });
   i18n.t({ id: "label/Postponed recipients", message: "Postponed recipients" });
   i18n.t({ id: "label/Preferences", message: "Preferences" });
@@ -634,6 +634,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Reports", message: "Reports" });
   i18n.t({ id: "label/Reports to", message: "Reports to" });
   i18n.t({ id: "label/Requested", message: "Requested" });
+  i18n.t({ id: "label/Requested URL", message: "Requested URL" });
   i18n.t({ id: "label/Requested delivery date", message: "Requested delivery date" });
   i18n.t({ id: "label/Requester email", message: "Requester email" });
   i18n.t({ id: "label/Require 2FA", message: "Require 2FA" });
@@ -772,6 +773,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Tracking number", message: "Tracking number" });
   i18n.t({ id: "label/Transfers to third countries", message: "Transfers to third countries" });
   i18n.t({ id: "label/Type", message: "Type" });
+  i18n.t({ id: "label/URL", message: "URL" });
   i18n.t({ id: "label/Unit", message: "Unit" });
   i18n.t({ id: "label/Unit price", message: "Unit price" });
   i18n.t({ id: "label/Unsubscribe date", message: "Unsubscribe date" });
