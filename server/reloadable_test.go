@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/reload"
@@ -54,7 +55,7 @@ func awaitConfigProblem(t *testing.T, n *servertest.Node, text string) {
 				got = p.Message
 			}
 		}
-		if !status.Ready || !strings.Contains(got, text) || text == "" && got != "" {
+		if err != nil || !status.Ready && text == "" || !strings.Contains(got, text) || text == "" && got != "" {
 			return errors.Join(err, fmt.Errorf("ready: %t, problem %q, want %q", status.Ready, got, text))
 		}
 		return nil
@@ -72,7 +73,7 @@ func TestReload_AppliesAllOrNothing(t *testing.T) {
 		problem   string
 		hasTarget bool
 	}{
-		{func(*config.Settings) error { return errors.New("line 3") }, "line 3", false},
+		{func(*config.Settings) error { return errors.New("line 3: http://a:secret@b") }, "line 3: http://b", false},
 		{func(s *config.Settings) error { s.PDFFonts = []string{"gone.ttf"}; return nil }, "gone.ttf", false},
 		{func(s *config.Settings) error { s.LogFormat = "json"; return nil }, "restart: log_format", true},
 		{func(*config.Settings) error { return nil }, "", true},
@@ -103,4 +104,21 @@ func TestReload_KeepsAnOfflineBranchUnlocked(t *testing.T) {
 	reloadWith(func(s *config.Settings) error { s.FileMB = 7; return nil })
 	awaitConfigProblem(t, branch, "")
 	must(t, revealNationalID(t, branch, contact))
+}
+
+func TestReload_DoesNotReopenOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	hq := servertest.NewMaster(t)
+	hq.Stop()
+	hq.Env.ProbeDisk = func(string) platform.Disk { return platform.Disk{Err: syscall.ENOSPC} }
+	reloadWith := supervise(t, hq, func(string, bool) {})
+	servertest.Eventually(t, func() error {
+		var status api.Status
+		if err := hq.Client.Diagnostics().Status(t.Context(), &status); !strings.Contains(status.NotReady, "disk is full") {
+			return errors.Join(err, errors.New("the disk is not reported as full"))
+		}
+		return nil
+	})
+	reloadWith(func(s *config.Settings) error { s.FileMB = 7; return nil })
+	awaitConfigProblem(t, hq, "not applied: the disk is full")
 }

@@ -1,6 +1,7 @@
 package integrity
 
 import (
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"io/fs"
@@ -58,7 +59,7 @@ func Rebuild(s config.Settings, id datadir.Identity, env config.Env) []string {
 		files = append(files,
 			rebuildable{path: s.Path("gossip.ring"), check: func([]byte) error { return checkGossipRing(s, env) },
 				effect: "the master fetches or creates new gossip keys"},
-			rebuildable{path: s.Path("node.crt"), check: checkPEM, replace: func() error { return reissue(s, id, env) },
+			rebuildable{path: s.Path("node.crt"), check: checkCertificate, replace: func() error { return reissue(s, id, env) },
 				effect: "the master issued itself a new certificate"})
 	}
 	return rebuild(files, env.Logger)
@@ -168,11 +169,12 @@ func checkGossipRing(s config.Settings, env config.Env) error {
 	return errorOf(datadir.OpenKeyring(s.Dir, "gossip.ring", env.Now))
 }
 
-func checkPEM(content []byte) error {
-	if block, _ := pem.Decode(content); block == nil {
+func checkCertificate(content []byte) error {
+	block, _ := pem.Decode(content)
+	if block == nil {
 		return errMalformed
 	}
-	return nil
+	return errorOf(x509.ParseCertificate(block.Bytes))
 }
 
 func reissue(s config.Settings, id datadir.Identity, env config.Env) error {

@@ -9,11 +9,13 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -135,6 +137,10 @@ func (sv *Supervisor) runUntilChange(ctx context.Context) (*change, error) {
 		case next.files == sv.files && !slices.ContainsFunc(next.applied, func(key string) bool { return key != "log_level" }):
 			sv.accept(next)
 		case ctx.Err() == nil:
+			if err := sv.checkStorage(ctx); err != nil {
+				sv.reject(err)
+				continue
+			}
 			sv.ports.hold()
 			sv.service.Drain()
 			stop()
@@ -144,6 +150,15 @@ func (sv *Supervisor) runUntilChange(ctx context.Context) (*change, error) {
 			return next, nil
 		}
 	}
+}
+
+// checkStorage returns an error if the service might not open again, even with its present settings.
+func (sv *Supervisor) checkStorage(ctx context.Context) error {
+	status, err := sv.service.Status(ctx)
+	if p := health.RestartBlocker(health.Of(status.Problems...)); p != nil {
+		return errors.New(p.Message)
+	}
+	return err
 }
 
 func (sv *Supervisor) load() (*change, error) {
@@ -199,10 +214,13 @@ func (sv *Supervisor) accept(next *change) {
 	sv.cfg.Env.Logger.Info("configuration reloaded", "changed", next.applied)
 }
 
+// secretPattern matches the credentials in a URL, and a value that the YAML decoder quotes. Other nodes see a problem.
+var secretPattern = regexp.MustCompile("(://)\\S*@|(!!\\w+) `[^`]*`")
+
 func (sv *Supervisor) reject(err error) {
-	const remedy = "Correct it, and run `systemctl reload tradepost` or send SIGHUP. Until then, a restart would fail."
+	const remedy = "Correct it, and run `systemctl reload tradepost` or send SIGHUP. Until then, a restart may fail."
 	sv.problem.Store(&api.NodeProblem{Code: CodeInvalid, Remedy: remedy,
-		Message: "The changed configuration was not applied: " + err.Error()})
+		Message: "The changed configuration was not applied: " + secretPattern.ReplaceAllString(err.Error(), "$1$2")})
 	sv.cfg.Env.Logger.Error("failed to reload the configuration; keeping the previous one", "error", err, "fix", remedy)
 }
 

@@ -108,9 +108,6 @@ func startService(ctx context.Context, c *cli.Env, dir string, isFirst bool) err
 	}
 	c.Note("The service is running at %s, and starts at boot. Its settings are in %s.",
 		cmp.Or(s.NodeURL(), s.Listeners().HTTP), s.Path(config.FileName))
-	if !status.Ready {
-		c.Note("It is not ready yet: %s. Check it with `sudo tradepost status`.", status.NotReady)
-	}
 	if lacksCertificate(s) {
 		c.Note("It has no web certificate yet, so browsers cannot connect. Check it with `sudo tradepost doctor`.")
 	} else if s.TLSSource() == config.TLSClusterCA {
