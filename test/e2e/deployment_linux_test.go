@@ -151,9 +151,10 @@ func TestDeploymentGuide(t *testing.T) {
 
 	restartLagos()
 	n.lagos.write("offer.txt", "40 nets")
-	account := n.lagos.run("tradepost record create account name='Lekki Nets'")
-	file := n.lagos.run("tradepost record file add account " + strings.TrimSpace(account) + " offer.txt")
-	n.hq3.await("tradepost record file get "+strings.TrimSpace(file), "40 nets")
+	idIn := regexp.MustCompile(`[0-9a-f-]{36}`).FindString
+	account := idIn(n.lagos.run("tradepost record create account name='Lekki Nets'"))
+	file := idIn(n.lagos.run("tradepost record file add account " + account + " offer.txt"))
+	n.hq3.await("tradepost record file get "+file, "40 nets")
 	if held := n.lagos.run("tradepost record list account"); strings.Contains(held, "Tejo Tiles") {
 		t.Errorf("Lagos holds a customer of Lisbon:\n%s", held)
 	}
