@@ -50,7 +50,7 @@ func (in ByName) find(rd *store.Reader) (*crm.Record, error) {
 	e := rd.Schema().EntityByID(crm.EntityWebhook)
 	id, ok, err := rd.Lookup(e, e.FieldByID(crm.WebhookName), crm.TextValue(in.Name))
 	if !ok {
-		const message = "no such webhook; run `tradepost webhook list`"
+		const message = "no such webhook; run `tradepost channel webhook list`"
 		return nil, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.Name), Message: message}))
 	}
 	return rd.Record(e.ID, id)

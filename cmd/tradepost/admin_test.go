@@ -69,11 +69,11 @@ func TestAdminCommands(t *testing.T) {
 		wantFailure(t, d, "9: no such node", "node", "restart", "9", "--yes")
 	})
 	t.Run("webhook", func(t *testing.T) {
-		wantFailure(t, d, "[not_found]", "webhook", "set", "billing", "--enabled=false")
-		wantOutput(t, d, "enabled secret", "webhook", "set", "billing", "--url", "https://127.0.0.1/a", "--events", "invoice.*")
-		wantOutput(t, d, "/a invoice.* disabled", "webhook", "set", "billing", "--enabled=false")
-		wantOutput(t, d, "/b invoice.* disabled", "webhook", "set", "billing", "--url", "https://127.0.0.1/b")
-		wantOutput(t, d, "/b invoice.* enabled", "webhook", "set", "billing", "--enabled")
+		wantFailure(t, d, "[not_found]", "channel", "webhook", "set", "billing", "--enabled=false")
+		wantOutput(t, d, "enabled secret", "channel", "webhook", "set", "billing", "--url", "https://127.0.0.1/a", "--events", "invoice.*")
+		wantOutput(t, d, "/a invoice.* disabled", "channel", "webhook", "set", "billing", "--enabled=false")
+		wantOutput(t, d, "/b invoice.* disabled", "channel", "webhook", "set", "billing", "--url", "https://127.0.0.1/b")
+		wantOutput(t, d, "/b invoice.* enabled", "channel", "webhook", "set", "billing", "--enabled")
 	})
 	t.Run("job queue", func(t *testing.T) {
 		mustRun(t, d, "job", "queue", "pause")

@@ -9,7 +9,7 @@ import (
 
 // Command returns the group of all channel commands.
 func Command(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "channel", Short: "Reach customers by email, phone, web form, letter and campaign"},
+	return cli.CommandGroup(&cobra.Command{Use: "channel", Short: "Connect email, phone, web forms, letters, campaigns and webhooks"},
 		campaignCommand(c),
 		emailCommand(c),
 		faxCommand(c),

@@ -22,12 +22,12 @@ func Commands(c *cli.Env) []*cobra.Command {
 	export.AddCommand(mirrorCommand(c))
 	return []*cobra.Command{
 		record, importCommand(c), export, jobCommand(c), undoCommand(c), reviewCommand(c), reportCommand(c),
-		sales, schema, webhookCommand(c), workflowCommand(c), pluginCommand(c),
+		sales, schema, workflowCommand(c), pluginCommand(c),
 	}
 }
 
 // Nested returns this package's subcommands of top-level commands that another package defines. The map
 // key is the name of the parent command.
 func Nested(c *cli.Env) map[string][]*cobra.Command {
-	return map[string][]*cobra.Command{"user": {tasksCommand(c)}, "node": {outboxCommand(c)}}
+	return map[string][]*cobra.Command{"user": {tasksCommand(c)}, "node": {outboxCommand(c)}, "channel": {webhookCommand(c)}}
 }

@@ -53,7 +53,7 @@ func webhookSet(c *cli.Env) (cmd *cobra.Command) {
 		return w.Create(ctx, api.NewWebhook{Name: name, URL: address, Events: append([]string{}, events...)})
 	}
 	cmd = webhookEdit(c, "set", "Create a webhook and print its secret, or change the settings that you pass", set)
-	cmd.Example += " --url https://example.com/hooks --events 'invoice.*'\n  tradepost webhook set billing --enabled=false"
+	cmd.Example += " --url https://example.com/hooks --events 'invoice.*'\n  tradepost channel webhook set billing --enabled=false"
 	cmd.Flags().StringVar(&address, "url", "", "URL of the receiver; required for a new webhook")
 	cmd.Flags().StringSliceVar(&events, "events", nil, eventsUsage)
 	cmd.Flags().BoolVar(&enabled, "enabled", true, "whether events are sent; enabling also sends those that were missed")
@@ -61,7 +61,7 @@ func webhookSet(c *cli.Env) (cmd *cobra.Command) {
 }
 
 func namedWebhookCommand(use, short string) *cobra.Command {
-	return &cobra.Command{Use: use + " NAME", Short: short, Args: cli.WantArgs("NAME"), Example: "  tradepost webhook " + use + " billing"}
+	return &cobra.Command{Use: use + " NAME", Short: short, Args: cli.WantArgs("NAME"), Example: "  tradepost channel webhook " + use + " billing"}
 }
 
 type webhookCall func(w client.Webhooks, ctx context.Context, name string) (api.Webhook, error)
@@ -99,7 +99,7 @@ func writeWebhooks(w io.Writer, hooks ...api.Webhook) {
 }
 
 func webhookList(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "List webhooks", Args: cli.WantArgs(), Example: "  tradepost webhook list",
+	return &cobra.Command{Use: "list", Short: "List webhooks", Args: cli.WantArgs(), Example: "  tradepost channel webhook list",
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
 			hooks, err := cl.Webhooks().List(ctx)
 			if err != nil {
