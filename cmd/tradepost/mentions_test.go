@@ -25,8 +25,10 @@ var (
 	// shortCommand matches inline code that may be a command without the name of the binary.
 	shortCommand = regexp.MustCompile("`([a-z]+ [a-z-][^`\n]*)`")
 	endOfCommand = regexp.MustCompile(`[;()|"]|[.,:](\s|$)|&&| # |tradepost `)
-	commandWord  = regexp.MustCompile(`^[a-z][a-z-]*$`)
-	longFlag     = regexp.MustCompile(`\s--([a-z][a-z0-9-]*)`)
+	// notCommand matches the labels of hashes and certificates.
+	notCommand  = regexp.MustCompile(`^(\w+ v\d|cluster $)`)
+	commandWord = regexp.MustCompile(`^[a-z][a-z-]*$`)
+	longFlag    = regexp.MustCompile(`\s--([a-z][a-z0-9-]*)`)
 )
 
 // TestMentionedCommands checks that the commands in messages, comments, docs, alerts and the web app exist, with their
@@ -45,7 +47,7 @@ func TestMentionedCommands(t *testing.T) {
 		}
 		for _, line := range mentionsIn(t, root, filepath.ToSlash(path)) {
 			count++
-			if err := checkMention(root, line); err != nil {
+			if err := checkMention(root, line); err != nil && !notCommand.MatchString(line) {
 				t.Errorf("%s: tradepost %s: %v", path, line, err)
 			}
 		}
@@ -77,7 +79,7 @@ func mentionsIn(t *testing.T, root *cobra.Command, path string) (lines []string)
 		return nil
 	}
 	content := string(readFile(t, path))
-	if ext == ".md" && !strings.Contains(path, "/design/") { // design notes name the commands that they replace
+	if ext == ".md" && !strings.Contains(path, "/internals/") { // these name formats and replaced commands
 		for _, m := range shortCommand.FindAllStringSubmatch(content, -1) {
 			if cmd, _, _ := root.Find(strings.Fields(m[1])[:1]); cmd != root {
 				lines = append(lines, m[1])

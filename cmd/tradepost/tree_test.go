@@ -183,7 +183,9 @@ func TestEveryListHasJSON(t *testing.T) {
 	emailJSON := mustRun(t, d, "record", "create", "activity",
 		"kind=email", "subject=Hello", "at=2026-01-05T10:00:00Z", "-o", "json")
 	must(t, json.Unmarshal([]byte(emailJSON), &email))
+	mustRun(t, d, "channel", "campaign", "create", "Spring")
 	args := map[string][]string{
+		"channel campaign show": {"Spring"},
 		"backup list":           {"--from", t.TempDir()},
 		"record list":           {"account"},
 		"record duplicate list": {"account"},

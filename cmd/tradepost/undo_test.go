@@ -46,11 +46,14 @@ func TestUndo_TakesWhatTheCommandPrinted(t *testing.T) {
 func TestUndo_IsNotOfferedForRetriedEdits(t *testing.T) {
 	t.Parallel()
 	d := newTestNode(t)
-	mustRun(t, d, "territory", "add", "iberia")
-	mustRun(t, d, "site", "add", "lisbon", "--territories", "iberia")
-	account := createRecord(t, d, "account", "name=Acme", "territory=iberia")
+	branch := d.addBranch("lisbon")
+	mustRun(t, branch, "record", "create", "account", "name=Acme", "--wait", "committed")
+	branch.Disconnect(t)
 	mustRun(t, d, "schema", "rule", "add", "no phone", "--entity", "account", "--expression", "phone == null")
-	d.createConflict(account.ID, account.ETag) // the rule blocks the branch's edit
+	mustRun(t, branch, "record", "update", "account", "Acme", "phone=+351 21 222 2222")
+	branch.Reconnect(t)
+	branch.Sync(t, d.Node)
+	wantOutput(t, d, "no phone", "review", "list")
 	mustRun(t, d, "record", "update", "rule", "no phone", "active=false")
 	if undo := offeredUndo(t, d, "review", "resolve", "--use", "lisbon"); undo != nil {
 		t.Errorf("the retry offers %v", undo)

@@ -38,7 +38,7 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 		if !job.DryRun {
 			c.Note("processed %d of %d rows; repeat the command with --resume to continue", counts.Rows(), totalRows(job))
 		}
-		noteImportUndo(c, job)
+		writeImportUndo(c.Stderr, job)
 		if err := job.Error.Err(); err != nil {
 			return err
 		}
@@ -76,10 +76,13 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 	if job.File.Archive {
 		data = jobOutput{cli.SchemaVersion, job}
 	}
-	if err := c.Print(data, output.write); err != nil {
+	write := func(w io.Writer) {
+		output.write(w)
+		writeImportUndo(w, job)
+	}
+	if err := c.Print(data, write); err != nil {
 		return err
 	}
-	noteImportUndo(c, job)
 	var problems []string
 	if counts.Failed > 0 {
 		problems = append(problems, fmt.Sprintf("%d of %d rows failed", counts.Failed, counts.Rows()))
@@ -100,10 +103,10 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 	return &crm.Error{Code: cli.CodeRows, Op: "import", Message: strings.Join(problems, "; ")}
 }
 
-// noteImportUndo prints the command that undoes an import, if it has changed anything.
-func noteImportUndo(c *cli.Env, job api.Job) {
+// writeImportUndo writes the command that undoes an import, if it has changed anything.
+func writeImportUndo(w io.Writer, job api.Job) {
 	if !job.DryRun && job.Counts.Created+job.Counts.Updated > 0 {
-		c.Note("to undo this, run: tradepost undo %d", job.ID)
+		fmt.Fprintf(w, "\nto undo this, run: tradepost undo %d\n", job.ID)
 	}
 }
 
