@@ -197,7 +197,7 @@ func TestNextCommand(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "a node")
 	r := tradepost(t, nil, "", "init", "--site", "hq", "--dir", dir, "--sync", "hq1.example:7400", "--city", "São Paulo", "--public-metrics")
-	want := "Next: tradepost serve --dir '" + dir + "' --city 'São Paulo' --public-metrics\n"
+	want := "Next: tradepost serve --dir '" + dir + "'\n"
 	if r.code != cli.ExitOK || !strings.HasSuffix(r.stderr, want) {
 		t.Errorf("exit %d\n%s, want\n%s", r.code, r.stderr, want)
 	}

@@ -36,7 +36,7 @@ func runProcess() int {
 		Command: os.Args[0], Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
 		ReadPassword: func() (string, error) { b, err := term.ReadPassword(int(os.Stdin.Fd())); return string(b), err },
 		StdinTTY:     isTerminal(os.Stdin), StdoutTTY: isTerminal(os.Stdout), StderrTTY: isTerminal(os.Stderr),
-		LookupEnv: os.LookupEnv, Now: time.Now, ServiceDir: packaging.Dir,
+		LookupEnv: os.LookupEnv, Now: time.Now, ServiceDir: packaging.Dir, IsRoot: os.Geteuid() == 0,
 		Open:     func(name string) (cli.File, error) { return os.Open(name) },
 		Create:   func(name string) (cli.File, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600) },
 		ReadFile: os.ReadFile,

@@ -45,13 +45,16 @@ type Service interface {
 	Reopen(config.Settings, config.Env) (Service, error)
 }
 
+// Signals delivers the requests to reload.
+type Signals = <-chan os.Signal
+
 // Config configures a [Supervisor]. All fields are required.
 type Config struct {
 	Settings config.Settings // those to start with
 	Env      config.Env
 	Level    *slog.LevelVar                  // of Env.Logger
 	Load     func() (config.Settings, error) // reads and validates the settings again
-	Signals  <-chan os.Signal                // each requests a reload
+	Signals  Signals
 }
 
 // A Supervisor runs a service, and reloads it on request.

@@ -4,8 +4,9 @@ import (
 	"context"
 	"io"
 	"io/fs"
-	"os"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/server/reload"
 )
 
 // A Process gives a command access to the streams, environment variables, clock and files of its process.
@@ -21,6 +22,7 @@ type Process struct {
 	LookupEnv      func(variable string) (string, bool)
 	ConfigDir      func() (string, error) // the user's configuration directory; nil if there is none
 	ServiceDir     string                 // the data directory of the system service; "" ignores the service
+	IsRoot         bool
 	Now            func() time.Time
 
 	Open      func(name string) (File, error) // opens for reading
@@ -39,7 +41,7 @@ type Process struct {
 	Exec         func(args []string) error // is Restart with other arguments
 
 	// CatchHangup keeps SIGHUP from ending the process, and returns a channel that receives it.
-	CatchHangup func() <-chan os.Signal
+	CatchHangup func() reload.Signals
 }
 
 // A File is an *os.File or a test substitute.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -53,7 +52,7 @@ func (sf *startFlags) prepare(c *cli.Env, cmd *cobra.Command) (s config.Settings
 	if sf.asService = sf.start && isServiceDir(c, cmp.Or(dir, c.ServiceDir)); !sf.asService {
 		return loadSettings(c, &sf.settingsFlags, cmd.Flags())
 	}
-	if os.Geteuid() != 0 {
+	if !c.IsRoot {
 		return s, cli.UsageError("--start", "only root can install the service; use sudo, or pass --dir to run in the foreground")
 	}
 	sf.values.Dir = c.ServiceDir
