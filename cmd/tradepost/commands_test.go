@@ -192,7 +192,7 @@ func TestNodeRemove(t *testing.T) {
 	}
 }
 
-// TestNextCommand checks that init repeats only the flags that the data directory does not store.
+// TestNextCommand checks that init does not repeat the flags that it has saved.
 func TestNextCommand(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "a node")

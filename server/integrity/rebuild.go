@@ -1,6 +1,7 @@
 package integrity
 
 import (
+	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -53,7 +55,8 @@ func Rebuild(s config.Settings, id datadir.Identity, env config.Env) []string {
 			effect: "a plug-in whose update is still downloading does not run until it arrives"},
 		{path: s.Path(datadir.ErasedFile), check: checkErased, replace: func() error { return salvageErased(s) },
 			effect: "the node lists the erased persons again from its database"},
-		{path: s.Path("gossip.key"), check: checkGossipKey, effect: "to use gossip, copy the file from another node and restart this one"},
+		{path: s.Path("gossip.key"), check: checkGossipKey, replace: func() error { return replaceGossipKey(s) },
+			effect: "the node gossips with the current keys from the masters"},
 	}...)
 	if id.Role == auth.RoleMaster {
 		files = append(files,
@@ -154,8 +157,17 @@ func salvageErased(s config.Settings) error {
 	return datadir.AddErased(s, slices.DeleteFunc(strings.Fields(string(content)), isMalformedErasure))
 }
 
+const gossipKeyBytes = 32
+
+// replaceGossipKey writes a key that no other node has. A node uses it only until it has the rotated keys.
+func replaceGossipKey(s config.Settings) error {
+	key := make([]byte, gossipKeyBytes)
+	rand.Read(key)
+	return atomicfile.Write(s.Path("gossip.key"), key, 0o600)
+}
+
 func checkGossipKey(key []byte) error {
-	if len(key) != 32 {
+	if len(key) != gossipKeyBytes {
 		return errMalformed
 	}
 	return nil
