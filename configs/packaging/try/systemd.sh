@@ -3,7 +3,7 @@
 # Boots a copy of ROOT without a network and tests installing, upgrading and removing a deb or rpm under systemd.
 # PACKAGE may also be the bare binary.
 # Needs root and systemd-nspawn. Create ROOT with:
-#   debootstrap --variant=minbase --include=systemd-sysv,dbus,age,rpm bookworm ROOT
+#   debootstrap --variant=minbase --include=systemd-sysv,dbus,iproute2,rpm bookworm ROOT
 set -Eeuo pipefail
 
 if [ "$1" != --inside ]; then
@@ -42,7 +42,8 @@ echo "== a failed start names its cause, and the corrected command continues"
 mkdir /etc/systemd/system/tradepost.service.d
 printf '[Service]\nWatchdogSec=10\nTimeoutAbortSec=1\n' >/etc/systemd/system/tradepost.service.d/watchdog.conf
 init=(init --site hq --url https://hq.crm.internal --start)
-echo '127.0.0.1 hq.crm.internal' >>/etc/hosts
+echo '10.0.0.1 hq.crm.internal' >>/etc/hosts
+ip address add 10.0.0.1/32 dev lo
 if "${first:-tradepost}" "${init[@]}" --http 192.0.2.1:443 &>/init.log; then false; fi
 grep '192.0.2.1:443.*service_failed' /init.log
 grep -o 'AGE-SECRET-KEY-[0-9A-Z]*' /init.log >/recovery.key
@@ -84,9 +85,18 @@ done
 journalctl -u tradepost -o cat | grep 'Watchdog timeout'
 tradepost record list account --fields name | grep Acme
 
+echo "== join --start runs a branch, and can be repeated"
+[ -z "$(find $dir ! -user tradepost)" ]
+tradepost node add lisbon --city Lisbon --url https://lisbon.crm.internal:444 >/join
+systemctl stop tradepost
+mv $dir /hq
+systemd-run -q -p Type=notify tradepost serve --dir /hq
+for _ in 1 2; do tradepost join - --start </join; done
+tradepost status | grep 'replica 2 at lisbon'
+
 echo "== removal stops the node and keeps its data"
 "${remove[@]}"
 [ "$(unit ActiveState)" = inactive ]
-[ -s $dir/master.db ]
+[ -s $dir/journal.db ]
 [ -z "$(find $dir ! -user tradepost)" ]
 echo passed
