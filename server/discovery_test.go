@@ -58,6 +58,7 @@ func TestDiscovery(t *testing.T) {
 	t.Run("LostResponse", p.lostResponse)
 	t.Run("RetriedWrite", p.retriedWrite)
 	t.Run("WithholdsTokenFromLyingNode", p.withholdsTokenFromLyingNode)
+	setURL(t, p.master, p.master.Client.BaseURL, p.branch)
 	t.Run("FailsOverWithCachedNodeList", p.failsOverWithCachedNodeList)
 	t.Run("RestartRefused", p.restartRefused)
 	t.Run("RestartWithdrawn", p.restartWithdrawn)
@@ -233,7 +234,6 @@ func (p *servingPair) withholdsTokenFromLyingNode(t *testing.T) {
 		return nil
 	})
 	p.setPlatformService(t, discovery.Service{})
-	setURL(t, p.master, p.master.Client.BaseURL, p.branch)
 }
 
 // failsOverWithCachedNodeList checks that a client whose configured node is down fails over using the node

@@ -5,7 +5,7 @@ package debugbundle
 // quote record data.
 var Allowlists = map[string]string{
 	"machine/version.json": "version go platform",
-	"machine/settings.json": "dir listen.* advertise.* masters city country " +
+	"machine/settings.json": "dir listen.* advertise.* masters city " +
 		"log_level log_format *.every sign_in.idle_timeout sign_in.max_age",
 	"machine/checks.json": "check severity detail remedy",
 	"node/status.json": "role site city cluster version gossip_key as_of backup_at raft.* master tunnel candidates.address " +

@@ -23,7 +23,8 @@ func TestOnlyTheProviderOperatesMasters(t *testing.T) {
 	admin := []string{"Cookie", cookie.Name + "=" + cookie.Value}
 
 	for _, request := range []string{"GET raft/peers", `POST nodes/2/drain {"force":true}`,
-		"POST nodes/2/resume {}", "POST nodes/2/remove", `POST tokens {"site":"lisbon","role":"replica"}`, `PATCH sites/lisbon {"city":"Lisboa"}`} {
+		"POST nodes/2/resume {}", `POST nodes/2/remove {"force":true}`,
+		`POST tokens {"site":"lisbon","role":"replica"}`, `PATCH sites/lisbon {"city":"Lisboa"}`} {
 		if status, body := do(request, admin...); status >= 300 {
 			t.Errorf("an admin's %s: got %d %s", request, status, body)
 		}

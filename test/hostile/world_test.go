@@ -102,7 +102,7 @@ func (w *world) start(seed uint64) {
 	w.cluster, err = demo.New(w.ctx, demo.Options{Masters: 1, Cities: cities[3:], Matrix: matrix, Virtual: true, Dir: w.t.TempDir(), Seed: seed,
 		Configure: func(s *config.Settings) {
 			s.RateLimit, s.ReadQuota = 0, anomaly.Policy{} // a throttled request would test nothing
-			s.EgressAllow = []string{"127.0.0.0/8"}
+			s.URL, s.EgressAllow = "http://crm.localhost", []string{"127.0.0.0/8"}
 		}}, config.Env{Logger: slog.New(slog.DiscardHandler), Now: w.now})
 	w.must(err)
 	w.master, w.branch = w.cluster.Masters()[0], w.cluster.Branches()[0]

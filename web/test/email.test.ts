@@ -312,6 +312,7 @@ test("an admin registers Google, and a user at a branch returns there from the p
   const admin = await open("m1");
   await admin.goto("/app/admin/mailboxes");
   await button(admin, "Set up Google").click();
+  await expect.poll(() => admin.getByLabel("Redirect URI").inputValue()).toContain("/oauth/mail");
   const redirectUri = await admin.getByLabel("Redirect URI").inputValue();
   await admin.getByLabel("Client ID").fill("our-client");
   await admin.getByLabel("Client secret").fill("our-secret");
