@@ -16,7 +16,7 @@ func TestDefaultLayout_NamesEachFieldOnce(t *testing.T) {
 			page = append(page, s.Fields...)
 		}
 		for _, names := range [][]string{l.List, l.Card, l.Header, l.Create, page} {
-			unused := map[string]bool{}
+			unused := map[string]bool{"created_at": true, "created_by": true} // every entity has these
 			for _, f := range e.Fields {
 				unused[f.Name] = true
 			}
