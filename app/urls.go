@@ -17,8 +17,8 @@ type URLs struct {
 	fleet    discovery.Fleet
 }
 
-// URLs reads the URLs from the local node records.
-func (a *App) URLs(ctx context.Context) (u URLs, err error) {
+// ReadURLs reads the URLs from the local node records.
+func ReadURLs(ctx context.Context, a *App) (u URLs, err error) {
 	_, err = a.TrustedNode(System).Read(ctx, Local, func(rd *store.Reader) (err error) {
 		u, err = URLsOf(rd, a.Env())
 		return err
@@ -26,7 +26,7 @@ func (a *App) URLs(ctx context.Context) (u URLs, err error) {
 	return u, err
 }
 
-// URLsOf is like [App.URLs], within an unscoped read.
+// URLsOf is like [ReadURLs], within an unscoped read.
 func URLsOf(rd *store.Reader, env Env) (u URLs, err error) {
 	u.Node = env.URL()
 	u.isPublic = nodeurl.HasPublicName(u.Node) && (env.UsesWebCA == nil || !env.UsesWebCA())

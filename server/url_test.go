@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/servertest"
@@ -116,7 +117,7 @@ func TestURL_LinksFollowAMaster(t *testing.T) {
 		setURL(t, hq, moved, branch)
 		var providers api.Items[api.MailProvider]
 		must(t, hq.Client.Do(t.Context(), "GET", "/api/v1/mail-providers", nil, &providers))
-		urls, err := branch.App().URLs(t.Context())
+		urls, err := app.ReadURLs(t.Context(), branch.App())
 		if urls.Public() != moved || providers.Items[0].RedirectURI != moved+api.MailRedirectPath {
 			t.Errorf("got %s, %+v, %v, want links to %s", urls.Public(), providers, err, moved)
 		}

@@ -44,7 +44,7 @@ func CreateCalendarLink(ctx context.Context, c *app.Call, _ app.None) (out api.C
 	if err != nil {
 		return out, err
 	}
-	urls, err := c.App.URLs(ctx)
+	urls, err := app.ReadURLs(ctx, c.App)
 	if err != nil {
 		return out, err
 	}

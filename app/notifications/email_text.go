@@ -32,7 +32,7 @@ var urgentKinds = []string{"request", "reply", "reminder"}
 
 // compose returns the email with those of the notifications that still apply, or nil if none does.
 func (s state) compose(ctx context.Context, a *app.App, keys []string) (*outgoing.Notice, error) {
-	urls, err := a.URLs(ctx)
+	urls, err := app.ReadURLs(ctx, a)
 	if err != nil {
 		return nil, err
 	}

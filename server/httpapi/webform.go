@@ -205,7 +205,7 @@ func (s *Server) embedForm(x *exchange, in embedInput) (out api.FormEmbed, err e
 	if err != nil {
 		return out, err
 	}
-	urls, err := s.cfg.App.URLs(x.ctx())
+	urls, err := app.ReadURLs(x.ctx(), s.cfg.App)
 	if err != nil {
 		return out, err
 	}

@@ -66,7 +66,7 @@ func (in ByProvider) redirectURI(ctx context.Context, c *app.Call) (string, erro
 	} else if crm.CodeOf(err) != crm.CodeInvalid {
 		return "", err
 	}
-	urls, err := c.App.URLs(ctx)
+	urls, err := app.ReadURLs(ctx, c.App)
 	if err == nil && urls.HeadOffice() == "" {
 		err = app.Invalid("url", "this node does not know its address for links; start it with --url")
 	}

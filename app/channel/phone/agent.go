@@ -195,7 +195,7 @@ func (s *Service) Dial(ctx context.Context, c *app.Call, in api.NewCall) (out ap
 	if err != nil {
 		return out, err
 	}
-	urls, err := c.App.URLs(ctx)
+	urls, err := app.ReadURLs(ctx, c.App)
 	if err != nil {
 		return out, err
 	}
