@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -66,6 +67,8 @@ func (c *ReportCache) Merge(list []Report, peer, self crm.NodeID, fromDownstream
 			continue
 		}
 		report.ReportedAt, report.fromDownstream = now.Add(-report.Age()), fromDownstream
+		// A report that follows a reconnect has no measurement yet.
+		report.Health.UpstreamRTTMillis = cmp.Or(report.Health.UpstreamRTTMillis, c.byNode[report.Node].Health.UpstreamRTTMillis)
 		c.byNode[report.Node] = report
 		c.recordTime(report.Node, report.ReportedAt)
 	}
