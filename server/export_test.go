@@ -82,6 +82,12 @@ func (n *Node) ExchangeReports(ctx context.Context, addr string) error {
 	return n.fleetSync.exchange(ctx, addr, replyAges)
 }
 
+// ForgeReport makes n forward a report as if a downstream node had sent it.
+func (n *Node) ForgeReport(about crm.NodeID, r api.NodeReport) {
+	now := n.env.Now()
+	n.nodeReports.Merge([]monitor.Report{{Node: about, AtMillis: now.UnixMilli(), Health: r}}, about, n.id.Node, true, now)
+}
+
 // ReportTimes returns when the cached health reports were made.
 func (n *Node) ReportTimes() (times []time.Time) {
 	for _, r := range n.nodeReports.List(time.Now(), false) {

@@ -365,7 +365,7 @@ func TestOperatorCommands(t *testing.T) {
 		t.Errorf("got %q, want only the join token", out)
 	}
 	branch := d.addBranch("lisbon")
-	wantContains(t, mustRun(t, branch, "status"), "ready", "yes", "replica 2 at lisbon", "online, connected to")
+	wantContains(t, mustRun(t, branch, "status"), "healthy", "replica 2 at lisbon", "online, connected to")
 	branch.Disconnect(t)
 	branch.Create(t, "account", api.Fields{"name": "Acme"})
 	aMinuteLater := func(p *cli.Process) { p.Now = func() time.Time { return d.clock.Now().Add(time.Minute) } }
@@ -390,7 +390,7 @@ func TestStatus_BranchWithoutData(t *testing.T) {
 	d.Stop()
 	branch := targetOf(servertest.Start(t, settings, servertest.WithEnv(d.Env)))
 	r := tradepost(t, branch, "", "status", "--detailed-exitcode")
-	if r.code != cli.ExitNeedsReview || !strings.Contains(r.stdout, "no: ") {
+	if r.code != cli.ExitNeedsReview || !strings.Contains(r.stdout, "[starting]") {
 		t.Errorf("status of a node that is not ready: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
 }

@@ -44,6 +44,7 @@ func newHealthFixture(t *testing.T) *healthFixture {
 	f := &healthFixture{T: t, masters: servertest.NewTrio(t)}
 	f.disk.Store(&roomyDisk)
 	hq := f.masters.Nodes[0]
+	mustRun(t, targetOf(hq), "territory", "add", "iberia")
 	f.branch = hq.AddBranch(t, "lisbon", "iberia")
 	relay := hq.AddRelay(t).Settings.Listen.Sync
 	mustRun(t, targetOf(hq), "site", "update", "madrid", "--signin-for", "lisbon")
@@ -170,7 +171,7 @@ func TestHealth_AllSurfacesAgree(t *testing.T) {
 			f.wantText("/metrics", f.metrics(m), `node_lag_seconds.*"lisbon"(?s:.*)node_request_latency_seconds.*"lisbon"`)
 		}
 
-		command("node remove lisbon --yes")()
+		command("node remove lisbon --yes --force")()
 		servertest.PassTime(time.Minute)
 		f.wantOwn(f.branch, verdict{api.Unavailable, "node_removed"})
 	})

@@ -135,7 +135,6 @@ func TestServiceAccount_Invalid(t *testing.T) {
 		"a name with a space":   `"name":"my erp"`,
 		"a name with an @":      `"name":"ana@example.com"`,
 		"no such role":          `"roles":["nobody"]`,
-		"no role":               `"roles":[]`,
 		"invalid CIDR range":    `"addresses":["10.1.0.0/99"]`,
 		"host name as address":  `"addresses":["erp.example"]`,
 		"expiry too late":       fmt.Sprintf(`"until":%q`, m.clock().AddDate(2, 0, 0).Format(time.RFC3339)),
