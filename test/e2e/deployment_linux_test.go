@@ -171,13 +171,14 @@ func TestDeploymentGuide(t *testing.T) {
 		t.Errorf("commands of the guide were not run: %q", g.lines)
 	}
 
-	must(t, n.router.Cut(ctx, Both))
+	masters := []*Netns{n.hq1.Netns, n.hq2.Netns, n.hq3.Netns}
+	must(t, n.router.Cut(ctx, Both, masters...))
 	n.laptop.run(visit(t, "createAccount", lisbonURL, "Alfama Glass"))
 	restartLisbon()
 	n.laptop.run(visit(t, "createAccount", lisbonURL, "Belem Boats"))
 	if held := n.hq3.run("tradepost record list account"); strings.Contains(held, "Alfama") {
 		t.Fatalf("the WAN was not cut:\n%s", held)
 	}
-	must(t, n.router.Heal(ctx, Both))
+	must(t, n.router.Heal(ctx, Both, masters...))
 	n.hq3.await("tradepost record list account", `(?s)((Alfama|Belem).*){2}`)
 }
