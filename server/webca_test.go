@@ -185,6 +185,19 @@ func TestWebCA_StolenBranchGetsOnlyItsApprovedName(t *testing.T) {
 	servertest.WantCode(t, err, crm.CodeForbidden)
 }
 
+func TestWebCA_ApprovedAddressWorksUntilTheNewURLIsApproved(t *testing.T) {
+	t.Parallel()
+	hq := servertest.NewMaster(t)
+	branch, roots := joinWithHTTPS(t, hq, "lisbon", servertest.WithHTTPS("127.0.0.1"))(), webRoots(t, hq)
+	branch.Restart(t, servertest.WithHTTPS("lisbon.internal"))
+	_, err := servertest.Handshake(branch.HTTPAddr(), &tls.Config{RootCAs: roots})
+	must(t, err)
+	servertest.Eventually(t, func() error {
+		return hq.Client.Nodes().Approve(t.Context(), branch.Identity().Node, api.NodeApproval{URL: branch.Settings.URL})
+	})
+	awaitWebCert(t, branch, roots, nil)
+}
+
 func TestWebCA_InvitationLinksToTheTrustPage(t *testing.T) {
 	t.Parallel()
 	hq := servertest.NewMaster(t, servertest.WithHTTPS("hq1.example.com"))

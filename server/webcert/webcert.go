@@ -131,6 +131,9 @@ func (l *Listener) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate,
 	if name == LocalName {
 		return l.local, nil
 	}
+	if name == "" { // clients do not send IP addresses
+		name, _, _ = net.SplitHostPort(hello.Conn.LocalAddr().String())
+	}
 	return cmp.Or(l.issued(name), l.issued(webca.Host(l.Settings.URL)), l.local), nil
 }
 
