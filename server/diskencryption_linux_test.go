@@ -341,3 +341,28 @@ func TestDiskEncryption_LockedBranchEnrollsAgain(t *testing.T) {
 	})
 	must(t, <-opened)
 }
+
+func TestDiskEncryption_LockedBranchServesHTTPS(t *testing.T) {
+	d, hq := newDisk(t), servertest.NewMaster(t)
+	branch, roots := joinWithHTTPS(t, hq, "lisbon", servertest.WithHTTPS("lisbon.internal"))(), webRoots(t, hq)
+	branch.Sync(t, hq)
+	servertest.Eventually(t, branch.Keys().CheckCanEncrypt)
+	branch.Stop()
+	s := branch.Settings
+	s.Dir = filepath.Join(d.root, "lisbon")
+	must(t, datadir.CopyTree(branch.Settings.Dir, s.Dir))
+	must(t, diskcrypt.Enable(t.Context(), s, branch.Env))
+	hq.Stop()
+
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		if _, err := server.UnlockAndOpen(t.Context(), s, branch.Env); err == nil {
+			t.Error("the node was not locked")
+		}
+	})
+	awaitWebCert(t, branch, roots, nil)
+	if !webRoots(t, branch).Equal(roots) {
+		t.Error("the locked node does not serve the web CA")
+	}
+}

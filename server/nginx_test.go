@@ -96,7 +96,7 @@ func TestNginx_DocumentedExample(t *testing.T) {
 
 	content := make([]byte, 5<<20)
 	rand.Read(content)
-	info := client.FileInfo{Name: "scan.bin", Size: int64(len(content))}
+	info := client.FileInfo{Name: "scan.bin", Size: int64(len(content)), ModifiedAt: time.Now()}
 	_, err = browser.Files().Attach(ctx, "account", account, info, bytes.NewReader(content))
 	must(t, err)
 	branch.Sync(t, hq)

@@ -150,14 +150,16 @@ func TestWebCA_BranchRenewsAndReplacesDamagedFiles(t *testing.T) {
 func TestWebCA_StolenBranchGetsOnlyItsApprovedName(t *testing.T) {
 	t.Parallel()
 	hq := servertest.NewMaster(t, servertest.WithHTTPS("hq.internal"))
-	joinWithHTTPS(t, hq, "porto", servertest.WithHTTPS("porto.internal"))
-	relay := hq.Join(t, "porto", auth.RoleReplica, func(s *config.Settings, _ *config.Env) { s.Relay = true })
+	_, err := hq.Client.Sites().Add(t.Context(), api.NewSite{Name: "porto"}, 0)
+	must(t, err)
+	asRelay := func(s *config.Settings, _ *config.Env) { s.Relay = true }
+	relay := hq.Join(t, "porto", auth.RoleReplica, servertest.WithHTTPS("porto.internal"), asRelay)
 	relay.Sync(t, hq)
 	branch := joinWithHTTPS(t, hq, "lisbon", servertest.WithHTTPS("lisbon.internal"))()
 	branch.Sync(t, hq)
 	branch.Restart(t, servertest.WithHTTPS("payroll.internal"))
 	awaitWebCertProblem(t, branch, "node approve")
-	_, err := servertest.Handshake(branch.HTTPAddr(), &tls.Config{RootCAs: webRoots(t, hq), ServerName: "lisbon.internal"})
+	_, err = servertest.Handshake(branch.HTTPAddr(), &tls.Config{RootCAs: webRoots(t, hq), ServerName: "lisbon.internal"})
 	must(t, err) // links still use the approved name
 	branch.Stop()
 

@@ -47,8 +47,9 @@ func isPrivate(host string) bool {
 func isWithin(host, domain string) bool { return strings.HasSuffix("."+host, "."+domain) }
 
 func isTopLevelDomain(host string) bool {
-	_, listed := publicsuffix.PublicSuffix("example.co." + host) // some are listed only with their second level
-	return listed && !strings.Contains(host, ".")
+	_, listed := publicsuffix.PublicSuffix("example." + host)
+	_, listedBelow := publicsuffix.PublicSuffix("example.co." + host) // za is listed only with its second level
+	return (listed || listedBelow) && !strings.Contains(host, ".")
 }
 
 // A Node is a member of the cluster that has an https URL.

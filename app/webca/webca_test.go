@@ -87,6 +87,7 @@ func TestPolicy_NewBranch(t *testing.T) {
 		"porto.example.co.uk": {true, true},
 		"porto.other.co.uk":   {false, true}, "example.co.uk": {false, true}, "myexample.co.uk": {false, true},
 		"hq3.internal": {}, "leeds-crm": {}, "198.51.100.7": {}, "london": {}, "za": {}, "ck": {},
+		"com": {}, "net": {}, "org": {}, "uk": {}, "de": {}, "nl": {}, "ca": {}, "arpa": {}, "xn--p1ai": {},
 	} {
 		signErr, urlErr := policy.Check(webca.Node{Site: "porto", Host: host}), policy.CheckURL("https://"+host+":8443", "porto", false)
 		if (signErr == nil) != want.signed || (urlErr == nil) != want.accepted {
