@@ -37,13 +37,16 @@ func TestExplain_AgreesWithMake(t *testing.T) {
 			if rent := *reason.BreakEvenRent; !includesSite(spec, j, rent-0.01, 1, nil) || includesSite(spec, j, rent+0.01, 1, nil) {
 				t.Errorf("the choice for %s does not flip at a rent of %v", s.Name, rent)
 			}
+			if s.Cloud { // no demand adds it, only a lower rent
+				continue
+			}
 			above, below := reason.DemandFactor*1.02, reason.DemandFactor/1.02
 			if !includesSite(spec, j, s.Rent, above, reason.Serves) || includesSite(spec, j, s.Rent, below, reason.Serves) {
 				t.Errorf("the choice for %s does not flip at %v times the demand", s.Name, reason.DemandFactor)
 			}
 		}
 	}
-	if got, want := strings.Join(breakEvenSites, " "), "Chicago Madrid Chicago"; got != want {
+	if got, want := strings.Join(breakEvenSites, " "), "Chicago Madrid Frankfurt Chicago"; got != want {
 		t.Errorf("got break-even rents for %s, want %s", got, want)
 	}
 }

@@ -15,7 +15,7 @@ func threeCitySpec(t *testing.T, extraYAML string) *Spec {
 	spec, err := Read(strings.NewReader(extraYAML + `
 worth: 1
 roles: [{name: application, within: 100}]
-sites: [{name: Paris, rent: 100, now: [application], master: leads}, {name: London, rent: 100}, {name: Tokyo, rent: 100}]
+sites: [{name: Paris, rent: 100, now: [application], master: leads}, {name: London, rent: 100}, {name: Tokyo, rent: 100, master: allowed}]
 clients: [{name: Paris, demand: {application: 1}}, {name: Tokyo, demand: {application: 1}}]`))
 	if err != nil {
 		t.Fatal(err)

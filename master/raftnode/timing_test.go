@@ -27,6 +27,10 @@ func TestTiming_FollowsTheDistanceOfVoters(t *testing.T) {
 				}
 				g.start(n)
 				id := ServerID(crm.NodeID(n))
+				if err := first.AddNonvoter(t.Context(), id, raftAddress(n)); err != nil {
+					t.Fatal(err)
+				}
+				g.converge(1, n)
 				if err := first.raft.AddVoter(id, raft.ServerAddress(raftAddress(n)), 0, 0).Error(); err != nil {
 					t.Fatal(err)
 				}

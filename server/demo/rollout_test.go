@@ -107,8 +107,8 @@ func (fx *rolloutFixture) plan(createdAt time.Time) *planfile.Plan {
 }
 
 var (
-	// The example replaces Madrid's replica and puts a master in New York. Its rollback removes the new replicas.
-	consent   = planfile.Consent{OnlineOnly: []string{"madrid", "tokyo", "hong-kong", "sao-paulo"}, Masters: []string{"new-york"}}
+	// The example replaces Madrid's replica and puts a master in New York. Its rollback removes Tokyo's replica.
+	consent   = planfile.Consent{OnlineOnly: []string{"madrid", "tokyo"}, Masters: []string{"newyork"}}
 	shortHold = api.RolloutOptions{Hold: 3 * time.Second, Consent: consent}
 )
 
@@ -223,7 +223,7 @@ func TestApply_UnderLoad(t *testing.T) {
 		fx.Logf("plan: %s", strings.Trim(fmt.Sprintf("%q", plan.Steps), "[]"))
 		fx.awaitReads()
 		_, err = fx.admin().Placement().Apply(fx.ctx, plan, api.RolloutOptions{Consent: planfile.Consent{OnlineOnly: []string{"tokyo"}}})
-		fx.wantConsentError(err, "--allow-online-only madrid --allow-master new-york")
+		fx.wantConsentError(err, "--allow-online-only madrid --allow-master newyork")
 		plan, competing = fx.applyConcurrently(plan, competing)
 		fx.wantRejected(competing, rollout.CodeBusy, "rollout 1")
 		fx.must(fx.apply(plan)) // applying the same plan again resumes it, as after a CLI crash

@@ -16,21 +16,27 @@ func fiveOffices(oldnew ...string) string {
 	return "city,people,unreliable,nat,masters,head office,cloud,url\n" + strings.NewReplacer(oldnew...).Replace(rows)
 }
 
+const neighbor = "\nJohor Bahru,1" // next to Singapore
+
 const twoClouds = "22\nFrankfurt,0,,,,,yes\nSingapore,,,,,,yes"
 
 func TestMake_RespectsMarks(t *testing.T) {
 	const all = "all data and the CA key;"
 	for want, text := range map[string]string{
-		"London yes " + all + "Leeds no no customers;Nairobi yes customers of Kampala, Nairobi;": fiveOffices(),
+		"London yes " + all + "Leeds no no customers;Nairobi yes customers of Nairobi;Kampala yes customers of Kampala;": fiveOffices(),
+
+		"Singapore yes customers of Johor Bahru, Singapore;": fiveOffices("22", "22"+neighbor),
+		"Leeds yes customers of Leeds;":                      fiveOffices(",6", ",6,yes"),
+		"of Singapore;Johor Bahru":                           fiveOffices("22", "22,yes"+neighbor),
 
 		"Nairobi yes customers of Nairobi;Kampala yes customers of Kampala;": fiveOffices(",4", ",4,yes"),
-		"Nairobi yes customers of Nairobi;":                                  fiveOffices(",30", ",30,,yes"),
-		"Singapore yes " + all:                                               fiveOffices(",22", ",22,,,,yes"),
-		"Nairobi yes " + all:                                                 fiveOffices(",30", ",30,,,yes"),
-		"London no " + all:                                                   fiveOffices("22", twoClouds),
-		"London yes customers of London;":                                    fiveOffices("70", "70,yes", "22", twoClouds),
-		"Singapore yes customers of Singapore;":                              fiveOffices("22", "22,yes"+twoClouds[2:]),
-		"Kampala yes " + all:                                                 "city,people,unreliable\nKampala,4,yes",
+		"Johor Bahru yes customers of Johor Bahru, Singapore;":               fiveOffices("22", "22,,yes"+neighbor),
+		"Singapore yes " + all:                  fiveOffices(",22", ",22,,,,yes"),
+		"Nairobi yes " + all:                    fiveOffices(",30", ",30,,,yes"),
+		"London no " + all:                      fiveOffices("22", twoClouds),
+		"London yes customers of London;":       fiveOffices("70", "70,yes", "22", twoClouds),
+		"Singapore yes customers of Singapore;": fiveOffices("22", "22,yes"+twoClouds[2:]),
+		"Kampala yes " + all:                    "city,people,unreliable\nKampala,4,yes",
 
 		"no location can host the masters: the head office, London": fiveOffices("70", "70,,yes"),
 		`line 5: unreliable is "often"`:                             fiveOffices(",4", ",4,often"),
@@ -89,7 +95,7 @@ func TestBind_OutcomesAndConsent(t *testing.T) {
 		{marked, allReplicas, "leeds", "leeds no no customers", "{[leeds] []}"},
 		{marked, clusterOf("London Nairobi Kampala", ""), "", "kampala yes customers of kampala;", "{[] []}"},
 		{fiveOffices(), allReplicas, "", "nairobi yes customers of nairobi;", "{[] []}"},
-		{fiveOffices(), fresh, "", "nairobi yes customers of kampala, nairobi;", "{[] []}"},
+		{fiveOffices("22", "22"+neighbor), fresh, "", "singapore yes customers of johor-bahru, singapore;", "{[] []}"},
 		{fiveOffices("22", twoClouds), fresh, "", "hq no all data", "{[hq] []}"},
 		{fiveOffices("70", "70,yes", "22", twoClouds), fresh, "", "london yes customers of london;", "{[hq] []}"},
 		{fiveOffices("70", "70,,,yes", "30", "30,,,yes"), allReplicas, "", "nairobi yes all data", "{[] [nairobi]}"},

@@ -198,7 +198,8 @@ func TestBind(t *testing.T) {
 	if diff != "" || !sameMasters || bound.Cost.After != p.point(len(p.Nodes)).Hosting {
 		t.Errorf("got %+v for %v, want %+v\n%s", to, bound.Cost.After, want, diff)
 	}
-	if hosts := bound.Move.Hosts; hosts["Lisbon"].Node != 1 || hosts["Madrid"].Node != 0 || !slices.Equal(to.Holds["Tokyo"], []string{"retail", "west"}) {
+	hosts := bound.Move.Hosts
+	if hosts["Lisbon"].Node != 1 || hosts["Madrid"].Node != 0 || !slices.Equal(to.Holds["Tokyo"], []string{"retail", "tokyo", "west"}) {
 		t.Errorf("got hosts %v and territories %v", hosts, to.Holds)
 	}
 	if !slices.ContainsFunc(bound.Steps, func(s topology.Step) bool { return s.String() == "remove Oslo (node 2)" }) {

@@ -102,14 +102,14 @@ func CheckConsent(m *planfile.Move, c planfile.Cluster, given planfile.Consent) 
 		flags = append(flags, "--allow-online-only "+strings.Join(sites, ","))
 	}
 	if sites := missing.Masters; len(sites) > 0 {
-		effects = append(effects, strings.Join(sites, ", ")+" would get a master, whose disk holds all data and the CA key")
+		effects = append(effects, strings.Join(sites, ", ")+" would get a master, whose disk holds all data and the CA key "+
+			"(the list or spec says where the head office is, and where masters are allowed)")
 		flags = append(flags, "--allow-master "+strings.Join(sites, ","))
 	}
 	if len(effects) == 0 {
 		return nil
 	}
-	return planError(CodeNeedsConsent, "%s. Check where the list or spec puts the head office and allows masters, "+
-		"or, to accept this, pass %s",
+	return planError(CodeNeedsConsent, "%s. To accept this, pass %s",
 		strings.Join(effects, "; "), strings.Join(flags, " "))
 }
 
