@@ -2,13 +2,19 @@ package demo
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
+	"github.com/tradepost-crm/tradepost/server/webcert"
 )
 
 // A Workstation is a simulated client machine in a city. It reaches the HTTP API of the node in its own
@@ -28,7 +34,8 @@ func (c *Cluster) NewWorkstation(m *Member) *Workstation {
 
 func (c *Cluster) workstationAt(location wan.Site, name string) *Workstation {
 	w := &Workstation{c: c, location: location, host: c.net.Host(location.Name, name)}
-	w.http = &http.Client{Transport: &http.Transport{DialContext: w.dial, MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute}}
+	transport := &http.Transport{DialContext: w.dial, DialTLSContext: w.dialTLS, MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute}
+	w.http = &http.Client{Transport: transport}
 	return w
 }
 
@@ -49,7 +56,25 @@ func (w *Workstation) Client(m *Member) (*client.Client, error) {
 	if w.location == m.Location {
 		addr = n.HTTPAddr()
 	}
-	return &client.Client{BaseURL: "http://" + addr, Token: token, HTTP: w.http}, nil
+	scheme := "http://"
+	if w.c.opts.HTTPSOnly && m.Role == auth.RoleMaster {
+		scheme = "https://"
+	}
+	return &client.Client{BaseURL: scheme + addr, Token: token, HTTP: w.http}, nil
+}
+
+// dialTLS connects to a master. It trusts that node's own certificate, because virtual time starts before the web CA.
+func (w *Workstation) dialTLS(ctx context.Context, network, addr string) (net.Conn, error) {
+	name := strings.TrimSuffix(addr, wanHTTPPort)
+	cert, err := os.ReadFile(webcert.LocalFile(filepath.Join(w.c.dir, name)))
+	if err != nil {
+		return nil, err
+	}
+	c, err := w.dial(ctx, network, addr)
+	if err != nil {
+		return nil, err
+	}
+	return tls.Client(c, webcert.LocalTLS(cert)), nil
 }
 
 func (w *Workstation) dial(ctx context.Context, network, addr string) (net.Conn, error) {
