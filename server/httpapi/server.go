@@ -36,8 +36,8 @@ const (
 
 // A Server serves the HTTP API of one node.
 //
-// Each area of the API has a file that declares its routes beside their handlers. An area that only binds routes to
-// use cases needs no method: it is a function of the [Config].
+// Its methods are spread over one file for each area of the API, so that a route is declared beside its handlers.
+// An area that only binds routes to use cases needs no method: it is a function of the [Config].
 type Server struct {
 	cfg         Config
 	log         *slog.Logger
