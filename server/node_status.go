@@ -102,6 +102,9 @@ func fillMasterStatus(s *api.Status, m master.Status) {
 }
 
 func fillReplicaStatus(s *api.Status, r replica.Status) {
+	if r.Connected { // heartbeats count whole milliseconds, and 0 would mean not measured
+		r.RTT = max(r.RTT, time.Millisecond)
+	}
 	s.Timeline, s.Revision, s.AsOf, s.Seq = r.Timeline, r.Revision, r.AsOf, r.Seq
 	s.ReplicaStatus = &api.ReplicaStatus{
 		Connected:               r.Connected,
