@@ -109,8 +109,11 @@ func CheckActive(ctx context.Context) error {
 func failure(ctx context.Context) error {
 	_, _ = run(ctx, "journalctl", "--sync")
 	log, _ := run(ctx, "journalctl", "--identifier=tradepost", "--lines=3", "--output=cat", "--quiet")
-	return &crm.Error{Code: CodeFailed, Op: "start service", Message: "fix the cause, and repeat the command; " +
-		"`journalctl -u tradepost` shows: " + strings.ReplaceAll(log, "\n", " | ")}
+	if i := strings.LastIndex(log, "\ntradepost: "); i >= 0 { // the error with which it exited
+		log = log[i+1:]
+	}
+	message := "fix the cause, and repeat the command; `journalctl -u tradepost` shows: " + strings.ReplaceAll(log, "\n", " | ")
+	return &crm.Error{Code: CodeFailed, Op: "start service", Message: message}
 }
 
 func run(ctx context.Context, name string, args ...string) (string, error) {
