@@ -196,9 +196,16 @@ func Sanitize(s string) string {
 	}, s)
 }
 
-// InvitationWriter returns a function that writes the invitation link, or the recipient if the link was
-// emailed.
-func InvitationWriter(c *Env, cl *client.Client, in api.Invitation) func(io.Writer) {
+// PrintInvitation prints the invitation link, or the recipient if the link was emailed.
+func PrintInvitation(c *Env, cl *client.Client, in api.Invitation) error {
+	err := c.Print(NewDetail(in), invitationWriter(cl, in))
+	if in.TrustURL != "" {
+		c.Note("If the browser shows a security warning, first follow the steps at %s", in.TrustURL)
+	}
+	return err
+}
+
+func invitationWriter(cl *client.Client, in api.Invitation) func(io.Writer) {
 	return func(w io.Writer) {
 		if in.SentTo != "" {
 			fmt.Fprintln(w, "sent to", in.SentTo)
@@ -212,9 +219,6 @@ func InvitationWriter(c *Env, cl *client.Client, in api.Invitation) func(io.Writ
 			fmt.Fprint(w, strings.TrimRight(cl.BaseURL, "/"))
 		}
 		fmt.Fprintln(w, Sanitize(in.URL))
-		if in.TrustURL != "" {
-			c.Note("If the browser shows a security warning, first follow the steps at %s", in.TrustURL)
-		}
 		if in.Postponed != "" {
 			fmt.Fprintf(w, "You can share this link yourself. The node keeps trying to email it: %s\n", in.Postponed)
 		}

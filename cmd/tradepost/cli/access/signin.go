@@ -89,7 +89,7 @@ With --send-email, the node emails the link instead. This requires a mail server
 		if err != nil {
 			return err
 		}
-		return c.Print(cli.NewDetail(invitation), cli.InvitationWriter(c, cl, invitation))
+		return cli.PrintInvitation(c, cl, invitation)
 	})
 	cmd.Flags().BoolVar(&sendEmail, "send-email", false, "email the link to the user instead of printing it")
 	cmd.Flags().BoolVar(&reset, "reset", false, "also remove the user's password, passkeys and authenticator app, and sign them out on all nodes")

@@ -139,7 +139,7 @@ func addAndInvite(
 		return fmt.Errorf("the user was added, but not invited; run `tradepost user invite`: %w", err)
 	}
 	c.Note("Added %s. Send them this link, which works once within 3 days:", added.Item.Text(field.Email))
-	err = c.Print(cli.NewDetail(invitation), cli.InvitationWriter(c, cl, invitation))
+	err = cli.PrintInvitation(c, cl, invitation)
 	return cmp.Or(err, cli.CheckOutcomeReceived(w, added.Outcome))
 }
 

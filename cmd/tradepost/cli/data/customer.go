@@ -48,7 +48,7 @@ contact.`,
 		if err != nil {
 			return err
 		}
-		return c.Print(cli.NewDetail(invitation), cli.InvitationWriter(c, cl, invitation))
+		return cli.PrintInvitation(c, cl, invitation)
 	}
 	return cmd
 }
