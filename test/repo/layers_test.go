@@ -215,6 +215,7 @@ func TestLayers_CommitsGoThroughApp(t *testing.T) {
 // that the user supplied. All other outbound requests go through package egress.
 var httpClientFiles = []string{"internal/egress/egress.go", "client/client.go", "cmd/tradepost/cli/target.go", "server/demo/workstation.go",
 	"internal/tunnel/upgrade.go",
+	"client/webca.go", "cmd/tradepost/cli/transport.go", "server/servertest/https.go", "test/acmetest/acmetest.go",
 	"test/e2e/host.go", "test/e2e/location.go", "test/e2e/target.go", "test/e2e/verify.go", "server/servertest/time.go"}
 
 // TestEgress checks that no code bypasses the egress client, which blocks private networks.
