@@ -275,7 +275,7 @@ func (s *joinServer) newNodeRecordID(r *syncserver.Membership, role auth.Role, s
 }
 
 func siteTakenError(site string, n crm.NodeID) error {
-	return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: site,
+	return &crm.Error{Code: CodeSiteTaken, Item: site,
 		Message: fmt.Sprintf("the site already has a replica (node %d) and can have only one; a new one can be added after "+
 			"`tradepost node remove %[1]d`, but first %s", n, crm.ReplaceNodeAdvice)}
 }

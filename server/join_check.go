@@ -49,9 +49,9 @@ func (p peerPort) checkAddresses(ctx context.Context, env config.Env) error {
 	if nodeurl.IsLoopbackHost(listenHost) && !nodeurl.IsLoopbackHost(host) {
 		env.Logger.Warn(fmt.Sprintf("%s is advertised, but the node listens only on the loopback address %s; "+
 			"unless that port is forwarded, pass --%s :%s", p.advertised, p.listen, p.name, port))
-	} else if ip := loopbackAlias(ctx, host, env); ip != nil {
+	} else if ip := loopbackAlias(ctx, host, env); ip != nil && p.name == reach.Sync { // one warning is enough
 		env.Logger.Warn(fmt.Sprintf("%s resolves to the loopback address %s here; "+
-			"other machines must resolve it to this machine's network address", p.advertised, ip))
+			"other machines must resolve it to this machine's network address", host, ip))
 	}
 	return nil
 }

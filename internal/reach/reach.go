@@ -78,7 +78,8 @@ func (p Path) DialError(err error) error {
 	if e, ok := errors.AsType[*net.OpError](err); ok {
 		resolved = e.Addr
 	}
-	fix := fmt.Sprintf("allow TCP port %s from %s to %s in all firewalls and NAT routers", port, p.From, p.To)
+	fix := fmt.Sprintf("check that %s is the address of %[4]s, and that firewalls and NAT allow TCP port %[2]s from %s",
+		host, port, p.From, p.To)
 	return p.failure(resolved, err.Error(), fix)
 }
 

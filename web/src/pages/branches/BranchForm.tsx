@@ -49,7 +49,11 @@ export function BranchForm({ add }: { add: (node: Api["NewNode"]) => Promise<voi
             <Stack gap="xs" mt="xs">
               <Radio value="new" label={i18n.t("Its own, in a new territory")} />
               <Radio value="some" label={i18n.t("Those of selected territories")} disabled={territories.length === 0} />
-              <Radio value="all" label={i18n.t("Those of all current territories")} disabled={territories.length === 0} />
+              <Radio
+                value="all"
+                label={i18n.t("Those of all current territories")}
+                disabled={territories.length === 0}
+              />
             </Stack>
           </Radio.Group>
         )}
