@@ -20,7 +20,10 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-const maxJoinTokenTTL = 30 * 24 * time.Hour
+const (
+	defaultJoinTokenTTL = time.Hour
+	maxJoinTokenTTL     = 30 * 24 * time.Hour
+)
 
 // AddNode creates the join token of a new node. The same edit creates the site and its territory if they are new,
 // and revokes the unused tokens of the same node, so the request can be repeated. It never changes an existing site.
@@ -65,7 +68,7 @@ func (s Service) AddNode(ctx context.Context, c *app.Call, in api.NewNode) (out 
 
 // joinGrant validates the parts of a request that need no data.
 func joinGrant(in api.NewNode) (g auth.JoinGrant, err error) {
-	ttl := *cmp.Or(in.TTL, new(api.Duration(api.DefaultJoinTokenTTL)))
+	ttl := *cmp.Or(in.TTL, new(api.Duration(defaultJoinTokenTTL)))
 	g = auth.JoinGrant{Site: in.Site, Role: cmp.Or(auth.Role(in.Role), auth.RoleReplica), TTL: time.Duration(ttl)}
 	switch siteErr := auth.ValidateSite(in.Site); {
 	case in.Site == "":

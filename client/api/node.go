@@ -65,15 +65,12 @@ type Finding struct {
 	Bucket    *byte           `json:"bucket,omitempty"`
 }
 
-// DefaultJoinTokenTTL is how long a join token is valid by default.
-const DefaultJoinTokenTTL = 24 * time.Hour
-
 // A NewNode is a request to add a node. For an existing site, City and the territories must be empty or match it.
 type NewNode struct {
 	Site string    `json:"site"`
 	Role string    `json:"role,omitempty" enum:"replica,relay,master,nonvoter" doc:"replica by default"`
 	URL  string    `json:"url,omitempty" doc:"URL that the node must have; by default it declares its own"`
-	TTL  *Duration `json:"ttl,omitempty" doc:"How long the token is valid; 24h by default, at most 720h"`
+	TTL  *Duration `json:"ttl,omitempty" doc:"How long the token is valid; 1h by default, at most 720h"`
 
 	City           string   `json:"city,omitempty" doc:"Required to create the site"`
 	Territories    []string `json:"territories,omitempty" doc:"Existing territories of a new site; by default a branch gets a new one"`

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -43,7 +44,7 @@ nodes that are waiting to join, and "tradepost node remove" cancels one.`,
 	f.BoolVar(&in.AllTerritories, "all-territories", false, "give a new site all territories that exist now")
 	f.StringVar(&in.Role, "role", "replica", "replica, relay (a replica that serves others), master, or nonvoter (a master without a vote)")
 	urls := f.StringArray("url", nil, "URL of the node (default: its address on the local network); repeat it to add several masters")
-	ttl := f.Duration("ttl", api.DefaultJoinTokenTTL, "time until the token expires")
+	ttl := f.Duration("ttl", 24*time.Hour, "time until the token expires")
 	cli.CompleteFlagChoices(cmd, "role", crm.JoinRoles...)
 	c.CompleteFlagFromNode(cmd, "territories", cli.CompleteFieldValues("territory", "code"))
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {

@@ -35,7 +35,7 @@ function NewBranches() {
   });
   const [issued, setIssued] = useState<Api["JoinToken"][]>([]); // secret, so only in memory
   const add = async (body: Api["NewNode"]) => {
-    const token = await api.post("/nodes", { body });
+    const token = await api.post("/nodes", { body: { ...body, ttl: "24h" } });
     setIssued((earlier) => [...earlier, token]);
     await Promise.all([tokens.refetch(), queryClient.invalidateQueries({ queryKey: ["list"] })]);
   };
