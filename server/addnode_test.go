@@ -65,6 +65,7 @@ func TestAddNode_CreatesABranchAndCanBeRepeated(t *testing.T) {
 		must(t, joinError(t, s, second.Token))
 		wantRefusal(t, joinError(t, s, first.Token), crm.CodeInvalid, "already contains a node")
 		wantRefusal(t, joinError(t, servertest.Settings(t), second.Token), master.CodeJoinUsed, "node add")
+		branch.Sync(t, hq)
 		branch.Create(t, "account", api.Fields{"name": "Acme"})
 		branch.Sync(t, hq)
 		hq.WantCount(t, "account", `territory == "lisbon"`, 1)
@@ -207,7 +208,7 @@ func remoteToken(t *testing.T, role auth.Role, masterURL string) string {
 func TestInitAndJoin_RefuseUnreachableAddresses(t *testing.T) {
 	t.Parallel()
 	env, token := servertest.Env(), remoteToken(t, auth.RoleMaster, "")
-	env.LookupHostsFile = func(context.Context, string) net.IP { return net.IPv4(127, 0, 1, 1) }
+	env.LookupHostsFile = func(string) net.IP { return net.IPv4(127, 0, 1, 1) }
 	initWith := func(s config.Settings) error {
 		_, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, env)
 		return err

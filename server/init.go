@@ -29,7 +29,7 @@ type InitOptions struct {
 
 // Init creates the data directory of a new cluster's first master, with a CA, the node's certificate, a
 // gossip key and the first API token. The cluster is bootstrapped when the node first runs.
-func Init(ctx context.Context, o InitOptions, env config.Env) (datadir.Identity, error) {
+func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, error) {
 	env = env.WithDefaults()
 	const op = "init"
 	if err := o.Settings.Validate(); err != nil {
@@ -39,7 +39,7 @@ func Init(ctx context.Context, o InitOptions, env config.Env) (datadir.Identity,
 		return datadir.Identity{}, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "site", Message: err.Error()}
 	}
 	for _, p := range peerPorts(o.Settings, auth.RoleMaster) {
-		if err := p.checkAddresses(ctx, env); err != nil && !env.Hosted { // a host may have no other nodes
+		if err := p.checkAddresses(env); err != nil && !env.Hosted { // a host may have no other nodes
 			return datadir.Identity{}, err
 		}
 	}

@@ -35,21 +35,21 @@ func peerPorts(s config.Settings, role auth.Role) (ports []peerPort) {
 
 // checkAddresses refuses addresses that look usable by other machines but are not. It warns of those that work only
 // if the network is set up for them.
-func (p peerPort) checkAddresses(ctx context.Context, env config.Env) error {
+func (p peerPort) checkAddresses(env config.Env) error {
 	host, _, _ := net.SplitHostPort(p.advertised)
 	listenHost, port, _ := net.SplitHostPort(p.listen)
 	if host == "" || net.ParseIP(host).IsUnspecified() {
 		return config.Invalid("advertise."+p.name, "other nodes cannot connect to %s; "+
 			"pass --url https://NAME, or --advertise-%s with this machine's name or IP address", p.advertised, p.name)
 	}
-	if ip := loopbackAlias(ctx, listenHost, env); ip != nil {
+	if ip := loopbackAlias(listenHost, env); ip != nil {
 		return config.Invalid("listen."+p.name, "%s resolves to the loopback address %s, which other machines cannot reach; "+
 			"correct /etc/hosts, or listen on all interfaces with --%s :%s --advertise-%[3]s %[5]s", p.listen, ip, p.name, port, p.advertised)
 	}
 	if nodeurl.IsLoopbackHost(listenHost) && !nodeurl.IsLoopbackHost(host) {
 		env.Logger.Warn(fmt.Sprintf("%s is advertised, but the node listens only on the loopback address %s; "+
 			"unless that port is forwarded, pass --%s :%s", p.advertised, p.listen, p.name, port))
-	} else if ip := loopbackAlias(ctx, host, env); ip != nil && p.name == reach.Sync { // one warning is enough
+	} else if ip := loopbackAlias(host, env); ip != nil && p.name == reach.Sync { // one warning is enough
 		env.Logger.Warn(fmt.Sprintf("%s resolves to the loopback address %s here; "+
 			"other machines must resolve it to this machine's network address", host, ip))
 	}
@@ -57,11 +57,11 @@ func (p peerPort) checkAddresses(ctx context.Context, env config.Env) error {
 }
 
 // loopbackAlias returns the loopback address that the hosts file has for an ordinary name, or nil.
-func loopbackAlias(ctx context.Context, host string, env config.Env) net.IP {
+func loopbackAlias(host string, env config.Env) net.IP {
 	if host == "" || net.ParseIP(host) != nil || nodeurl.IsLoopbackHost(host) {
 		return nil
 	}
-	if ip := env.LookupHostsFile(ctx, host); ip.IsLoopback() {
+	if ip := env.LookupHostsFile(host); ip.IsLoopback() {
 		return ip
 	}
 	return nil
@@ -112,7 +112,7 @@ func (c joinCheck) run(ctx context.Context, s config.Settings) error {
 		if err != nil {
 			return err
 		}
-		l, err := c.listen(ctx, p)
+		l, err := c.listen(p)
 		if err != nil {
 			return err
 		}
@@ -124,8 +124,8 @@ func (c joinCheck) run(ctx context.Context, s config.Settings) error {
 	return c.checkMasters(ctx)
 }
 
-func (c joinCheck) listen(ctx context.Context, p peerPort) (net.Listener, error) {
-	if err := p.checkAddresses(ctx, c.env); err != nil {
+func (c joinCheck) listen(p peerPort) (net.Listener, error) {
+	if err := p.checkAddresses(c.env); err != nil {
 		return nil, err
 	}
 	if isLoopbackAddress(p.advertised) && !slices.ContainsFunc(c.token.Endpoints, isLoopbackAddress) {

@@ -198,7 +198,7 @@ func TestDecodeFrame_Refuses(t *testing.T) {
 		{"empty", "length: 0 is not in the range 1 to 2097152", CodeFrame, nil},
 		{"too long", "length: 2097153 is not", CodeFrame, make([]byte, MaxFrame+1)},
 		{"kind 0", "frame kind 0 is unknown", CodeVersion, []byte{0}},
-		{"kind 22", "frame kind 22 is unknown", CodeVersion, []byte{22}},
+		{"kind 23", "frame kind 23 is unknown", CodeVersion, []byte{23}},
 		{"kind 42", "frame kind 42 is unknown", CodeVersion, []byte{42, 1}},
 		{"trailing bytes", "pushed: 1 trailing bytes", CodeFrame, append(valid, 0)},
 		{"long number", "pushed.seq: bad number", CodeFrame, []byte{4, 0x81, 0}},

@@ -27,8 +27,8 @@ type Env struct {
 	ListenHTTP   func(addr string) (net.Listener, error)                  // for the HTTP API; nil means real TCP
 	ACMERoots    *x509.CertPool                                           // verify the ACME server; nil means the system's
 
-	LookupHostsFile func(ctx context.Context, name string) net.IP // the name's address in /etc/hosts, or nil
-	LANAddress      func() (net.IP, error)                        // the machine's private IPv4 address
+	LookupHostsFile func(name string) net.IP // the name's address in /etc/hosts, or nil
+	LANAddress      func() (net.IP, error)   // the machine's private IPv4 address
 
 	// Monotonic measures elapsed time, to detect a jump of Now. If it is nil, advancing Now lets time pass,
 	// and NTP is not consulted.

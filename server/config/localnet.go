@@ -1,21 +1,24 @@
 package config
 
 import (
-	"context"
 	"errors"
 	"net"
+	"os"
 	"slices"
 	"strings"
 )
 
-// lookupHostsFile sends no DNS query, which could take long on a broken link.
-func lookupHostsFile(ctx context.Context, name string) net.IP {
-	noDNS := func(context.Context, string, string) (net.Conn, error) { return nil, errors.ErrUnsupported }
-	ips, err := (&net.Resolver{PreferGo: true, Dial: noDNS}).LookupIP(ctx, "ip", name)
-	if err != nil || len(ips) == 0 {
-		return nil
+// lookupHostsFile does not use the resolver, whose DNS queries could take long on a broken link.
+func lookupHostsFile(name string) net.IP {
+	text, _ := os.ReadFile("/etc/hosts") // not every system has one
+	isName := func(field string) bool { return strings.EqualFold(field, name) }
+	for line := range strings.Lines(string(text)) {
+		line, _, _ = strings.Cut(line, "#")
+		if fields := strings.Fields(line); len(fields) > 1 && slices.ContainsFunc(fields[1:], isName) {
+			return net.ParseIP(fields[0])
+		}
 	}
-	return ips[0]
+	return nil
 }
 
 // bridgePrefixes begin the names of interfaces that lead to this machine's containers and virtual machines.

@@ -66,7 +66,7 @@ func (m *Member) env(h *simnet.Host) config.Env {
 		}
 		return h.ListenPacket(port)
 	}
-	env.LookupHostsFile = func(context.Context, string) net.IP { return nil } // the simulated WAN has its own names
+	env.LookupHostsFile = func(string) net.IP { return nil } // the simulated WAN has its own names
 	env.Fatal = m.c.fail
 	env.WAN = m.c.wanControls()
 	if m.c.opts.Virtual {

@@ -24,7 +24,7 @@ func TestOnlyTheProviderOperatesMasters(t *testing.T) {
 
 	for _, request := range []string{"GET raft/peers", `POST nodes/2/drain {"force":true}`,
 		"POST nodes/2/resume {}", `POST nodes/2/remove {"force":true}`,
-		`POST tokens {"site":"lisbon","role":"replica"}`, `PATCH sites/lisbon {"city":"Lisboa"}`} {
+		`POST nodes {"site":"lisbon","role":"replica"}`, `PATCH sites/lisbon {"city":"Lisboa"}`} {
 		if status, body := do(request, admin...); status >= 300 {
 			t.Errorf("an admin's %s: got %d %s", request, status, body)
 		}
@@ -34,7 +34,7 @@ func TestOnlyTheProviderOperatesMasters(t *testing.T) {
 		master = must(r, err).ID
 	}
 	for _, request := range []string{"DELETE sites/" + headOffice, "DELETE node/" + master, "PATCH node/" + master + ` {"status":"removed"}`,
-		`POST tokens {"site":"lisbon","role":"master"}`} {
+		`POST nodes {"site":"lisbon","role":"master"}`, `POST nodes {"site":"lisbon","role":"nonvoter"}`} {
 		if status, body := do(request, admin...); status != http.StatusForbidden && !strings.Contains(body, "still in use") {
 			t.Errorf("an admin's %s: got %d %s", request, status, body)
 		}

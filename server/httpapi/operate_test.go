@@ -71,6 +71,7 @@ func TestOperate(t *testing.T) {
 	must(t, err)
 	peers, err := c.Raft().Peers(ctx)
 	must(t, err)
+	askedAt := s.clock()
 	token, err := c.Nodes().Add(ctx, api.NewNode{Site: "lisbon", TTL: new(api.Duration(2 * time.Hour))})
 	must(t, err)
 	links, err := c.SimulatedWAN().Links(ctx)
@@ -80,7 +81,7 @@ func TestOperate(t *testing.T) {
 	must(t, c.SimulatedWAN().Cut(ctx, "Porto"))
 	must(t, c.SimulatedWAN().Heal(ctx, ""))
 	got := mustMarshal([]any{
-		status, findings, peers, token.ID != "", token.Token[:5], token.Site, token.Role, token.ExpiresAt.Sub(s.clock()).Hours(), links, calls,
+		status, findings, peers, token.ID != "", token.Token[:5], token.Site, token.Role, token.ExpiresAt.Sub(askedAt).Hours(), links, calls,
 	})
 	want := `[{"Site":"hq"},[],[{"id":"node-1","address":"` + peers[0].Address + `","suffrage":"voter","leader":true}],` +
 		`true,"tpj1.","lisbon","replica",2,[{"a":"a","b":"b","rtt_ms":80,"cut":true,"bytes":5}],` +
