@@ -18,7 +18,7 @@ func TestHealth_SlowLinkDoesNotFlap(t *testing.T) {
 		l.slowDown(64_000, true)
 		l.addBacklog(900_000)
 		for i := range 200 {
-			servertest.PassTime(2 * time.Second)
+			time.Sleep(2 * time.Second) // virtual time
 			own, err := ship.Status(t.Context())
 			must(t, err)
 			if seen := branchAt(t, l.hq).Health; own.Health != api.Healthy || seen.State != api.Healthy {

@@ -131,6 +131,9 @@ func (f *healthFixture) wantWithinAMinute(n *servertest.Node, own, atMasters ver
 }
 
 func TestHealth_AllSurfacesAgree(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: runs five nodes for half an hour of virtual time")
+	}
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		f := newHealthFixture(t)
 		disk := func(d platform.Disk) func() { return func() { f.disk.Store(&d) } }
