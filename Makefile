@@ -100,7 +100,7 @@ demo: build ## Run a demo cluster; STORY=1 runs a scripted outage and exits
 # Creates an empty install in tradepost-data, unless there is one, and runs it. A service must use `tradepost serve`,
 # which fails if the data is missing instead of creating a new cluster.
 setup: build ## Create and run your own, empty CRM
-	./tradepost init --site hq --dir "$${TRADEPOST_DIR:-tradepost-data}" --log-level warn --start
+	exec ./tradepost init --site hq --dir "$${TRADEPOST_DIR:-tradepost-data}" --log-level warn --start
 
 # The fast tier. A test that is slow, measures wall-clock time, or needs more than Go skips itself under -short.
 # All of test/e2e and test/orlib would, so they are not built. Nor is a package that no test imports.
