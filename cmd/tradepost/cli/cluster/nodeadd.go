@@ -18,6 +18,9 @@ import (
 	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 )
 
+// joinTokenTTL leaves time to pass a join command on to someone at the site.
+const joinTokenTTL = 24 * time.Hour
+
 func nodeAdd(c *cli.Env) *cobra.Command {
 	var in api.NewNode
 	cmd := &cobra.Command{
@@ -44,7 +47,7 @@ nodes that are waiting to join, and "tradepost node remove" cancels one.`,
 	f.BoolVar(&in.AllTerritories, "all-territories", false, "give a new site all territories that exist now")
 	f.StringVar(&in.Role, "role", "replica", "replica, relay (a replica that serves others), master, or nonvoter (a master without a vote)")
 	urls := f.StringArray("url", nil, "URL of the node (default: its address on the local network); repeat it to add several masters")
-	ttl := f.Duration("ttl", 24*time.Hour, "time until the token expires")
+	ttl := f.Duration("ttl", joinTokenTTL, "time until the token expires")
 	cli.CompleteFlagChoices(cmd, "role", crm.JoinRoles...)
 	c.CompleteFlagFromNode(cmd, "territories", cli.CompleteFieldValues("territory", "code"))
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {

@@ -108,7 +108,8 @@ func addPendingNodes(ctx context.Context, c *cli.Env, cl *client.Client, p api.P
 		return nil, err
 	}
 	for _, node := range p.PendingNodes {
-		in := api.NewNode{Site: node.Site, Role: string(rollout.JoinRole(node)), URL: node.URL}
+		in := api.NewNode{Site: node.Site, Role: string(rollout.JoinRole(node)), URL: node.URL,
+			TTL: new(api.Duration(joinTokenTTL))}
 		if i := slices.IndexFunc(earlier, func(t api.JoinTokenInfo) bool {
 			return t.Status == "open" && t.Site == in.Site && t.Role == in.Role && (in.URL == "" || t.URL == in.URL)
 		}); i >= 0 {
