@@ -43,7 +43,8 @@ func TestDocs_ASVS(t *testing.T) {
 
 // restrictedImports maps risky packages to the only packages of the product that may import them.
 var restrictedImports = map[string][]string{
-	"os/exec": {"cmd/tradepost", "app/plugin/gobuild", "app/plugin/sandbox"}, "unsafe": {"internal/fscrypt", "app/plugin/kit"}, "C": nil,
+	"os/exec": {"cmd/tradepost", "app/plugin/gobuild", "app/plugin/sandbox", "server/systemd"},
+	"unsafe":  {"internal/fscrypt", "app/plugin/kit"}, "C": nil,
 	"crypto/md5": nil, "crypto/sha1": {"app/channel/phone", "server/httpapi"}, "crypto/des": nil, "crypto/rc4": nil,
 }
 
