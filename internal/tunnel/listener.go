@@ -68,7 +68,7 @@ func (l *Listener) deliver(c net.Conn, err error) {
 	}
 }
 
-// Accept returns the next connection or tunnel.
+// Accept returns the next connection or tunnel. The remote address of a tunnel has the network "tunnel".
 func (l *Listener) Accept() (net.Conn, error) {
 	select {
 	case r := <-l.accepted:
@@ -105,9 +105,22 @@ func (l *Listener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	c := newConn(ws, h.transport, maxServerMessage)
 	if !l.tryForward(c, r.URL.Query().Get(targetParameter)) {
-		l.deliver(c, nil)
+		l.deliver(acceptedConn{c, clientAddr(r.RemoteAddr)}, nil)
 	}
 }
+
+// An acceptedConn has the client address of its request, which the HTTP server may have taken from a trusted proxy.
+type acceptedConn struct {
+	*conn
+	client clientAddr
+}
+
+func (c acceptedConn) RemoteAddr() net.Addr { return c.client }
+
+type clientAddr string
+
+func (clientAddr) Network() string  { return "tunnel" }
+func (a clientAddr) String() string { return string(a) }
 
 // tryForward passes c on if a load balancer has chosen another master than the one at addr. A transfer can resume
 // only at the master where it began.

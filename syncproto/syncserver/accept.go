@@ -16,8 +16,10 @@ import (
 )
 
 const (
-	// maxHandshakes limits the concurrent TLS handshakes.
+	// maxHandshakes limits the concurrent TLS handshakes at the port, and separately those in tunnels.
 	maxHandshakes = 256
+	// maxWaitingHandshakes limits the connections that wait for one of those to end.
+	maxWaitingHandshakes = 1024
 	// tlsHandshakeTimeout is the [flow.Conn] timeout until the ClientHello, which may wait in the queue of a slow link.
 	tlsHandshakeTimeout = 25 * time.Second
 	// crowdedHandshakeTimeout replaces it while a quarter of maxHandshakes are in progress.
@@ -28,6 +30,9 @@ const (
 	// process is out of file descriptors.
 	acceptRetryDelay = 100 * time.Millisecond
 )
+
+// slotKey is the context key of a handshake's slot.
+type slotKey struct{}
 
 // An Acceptor accepts connections on a sync port. Its functions are called concurrently. Each connection has a
 // [flow.Conn] below TLS, whose timeout is off when Serve is called.
@@ -46,12 +51,11 @@ func (a Acceptor) Accept(ctx context.Context, lis net.Listener) error {
 	defer wg.Wait()
 	stop := context.AfterFunc(ctx, func() { lis.Close() })
 	defer stop()
-	sem := make(chan struct{}, maxHandshakes)
-	crowded := func() bool { return len(sem) > maxHandshakes/4 }
+	pools := map[string]*handshakePool{} // by network, so that tunnels cannot use up the slots of the port
 	configFor := a.TLS.GetConfigForClient
 	a.TLS = a.TLS.Clone()
 	a.TLS.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) {
-		if !crowded() { // the response may wait behind a catch-up
+		if !h.Context().Value(slotKey{}).(*handshakeSlot).crowded() { // the response may wait behind a catch-up
 			flow.Of(h.Conn).SetTimeout(peer.Timeout)
 		}
 		if configFor == nil {
@@ -72,28 +76,30 @@ func (a Acceptor) Accept(ctx context.Context, lis net.Listener) error {
 			}
 			continue
 		}
-		select {
-		case sem <- struct{}{}:
-		case <-ctx.Done():
-			return raw.Close()
+		network := raw.RemoteAddr().Network()
+		if pools[network] == nil {
+			pools[network] = new(handshakePool)
 		}
-		timeout := tlsHandshakeTimeout
-		if crowded() {
-			timeout = crowdedHandshakeTimeout
+		if slot := pools[network].request(raw); slot != nil {
+			wg.Go(func() { a.serve(ctx, raw, slot) })
 		}
-		wg.Go(func() { a.serve(ctx, flow.Watch(raw, timeout), func() { <-sem }) })
 	}
 }
 
-func (a Acceptor) serve(ctx context.Context, raw net.Conn, handshakeDone func()) {
+func (a Acceptor) serve(ctx context.Context, raw net.Conn, slot *handshakeSlot) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := tls.Server(raw, a.TLS)
+	<-slot.granted // when ctx ends, so do the handshakes ahead
+	timeout := tlsHandshakeTimeout
+	if slot.crowded() {
+		timeout = crowdedHandshakeTimeout
+	}
+	c := tls.Server(flow.Watch(raw, timeout), a.TLS)
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
 	defer c.Close()
-	err := tlsHandshake(ctx, c)
-	handshakeDone()
+	err := tlsHandshake(context.WithValue(ctx, slotKey{}, slot), c)
+	slot.release()
 	if err != nil {
 		if !errors.Is(err, io.EOF) { // a peer that disconnects immediately is only measuring the round trip
 			a.OnError(raw.RemoteAddr(), err)

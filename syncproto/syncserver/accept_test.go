@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"sync"
@@ -72,4 +73,52 @@ func TestAcceptor_SurvivesFileDescriptorExhaustion(t *testing.T) {
 			}
 		}
 	})
+}
+
+type remoteAddr struct{ network, host string }
+
+func (a remoteAddr) Network() string { return a.network }
+func (a remoteAddr) String() string  { return net.JoinHostPort(a.host, "1") }
+
+type connFrom struct {
+	net.Conn
+	from remoteAddr
+}
+
+func (c connFrom) RemoteAddr() net.Addr { return c.from }
+
+func TestAcceptor_FloodDelaysOnlyItsSource(t *testing.T) {
+	const oneSubscriber, manySubscribers = "2001:db8:0:%x::1", "2001:db8:%x::1"
+	for _, c := range []struct {
+		network, hosts string
+		silent         int
+		branch         remoteAddr
+		delay          time.Duration
+	}{
+		{"tunnel", manySubscribers, 1400, remoteAddr{"tcp", "192.0.2.1"}, 0},
+		{"tunnel", oneSubscriber, 1400, remoteAddr{"tunnel", "192.0.2.1"}, 0},
+		{"tcp", oneSubscriber, 1400, remoteAddr{"tcp", "192.0.2.1"}, 0},
+		{"tunnel", oneSubscriber, 255, remoteAddr{"tunnel", "2001:db8::2"}, 0},
+		{"tunnel", oneSubscriber, 300, remoteAddr{"tunnel", "2001:db8::2"}, 10 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			lis := &exhaustedListener{conns: make(chan net.Conn), closed: make(chan struct{})}
+			acceptor := syncserver.Acceptor{TLS: &tls.Config{}, OnError: func(net.Addr, error) {}}
+			var wg sync.WaitGroup
+			wg.Go(func() { _ = acceptor.Accept(t.Context(), lis) })
+			t.Cleanup(wg.Wait)
+			dial := func(from remoteAddr) net.Conn {
+				server, client := net.Pipe()
+				lis.conns <- connFrom{server, from}
+				return client
+			}
+			start := time.Now()
+			for i := range c.silent {
+				dial(remoteAddr{c.network, fmt.Sprintf(c.hosts, i)})
+			}
+			if _, err := dial(c.branch).Write([]byte{22}); err != nil || time.Since(start) != c.delay {
+				t.Errorf("%+v: served after %v: %v", c, time.Since(start), err)
+			}
+		})
+	}
 }
