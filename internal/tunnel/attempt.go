@@ -9,6 +9,9 @@ import (
 	"net/url"
 	"sync/atomic"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
+	"github.com/tradepost-crm/tradepost/internal/flow"
 )
 
 // An attempt is a TCP connection to one of a master's two ports. It implements peer.Attempt.
@@ -96,7 +99,7 @@ func (a *attempt) NetConn() net.Conn { return a.Conn }
 
 func (a *attempt) Handshake(ctx context.Context, watched net.Conn, authenticate func(net.Conn) error) (again bool, err error) {
 	if a.way == direct {
-		if err = authenticate(watched); err != nil && a.webErr != nil {
+		if err = a.openDirect(ctx, watched, authenticate); err != nil && a.webErr != nil {
 			err = fmt.Errorf("%w; through %s: %s", err, a.to.url, a.webErr.Error())
 		}
 	} else if err = a.openTunnel(ctx, watched, authenticate); err != nil {
@@ -108,6 +111,44 @@ func (a *attempt) Handshake(ctx context.Context, watched net.Conn, authenticate 
 		again = a.dialer.recordFailure(a, a.way)
 	}
 	return again, err
+}
+
+// openDirect gives up on an unproven sync port that has sent nothing by the time that a later tunnel has opened. A
+// shorter timeout could not tell a firewall from a slow link.
+func (a *attempt) openDirect(ctx context.Context, watched net.Conn, authenticate func(net.Conn) error) error {
+	if a.before.working == direct {
+		return authenticate(watched)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	abandoned := make(chan bool)
+	go func() {
+		isSilent := func() bool { return flow.Of(watched).Received() == 0 }
+		abandon := concurrency.Sleep(ctx, silenceDelay) && isSilent() && a.tunnelOpensWhile(ctx, isSilent)
+		if abandon {
+			a.Conn.Close()
+		}
+		abandoned <- abandon
+	}()
+	err := authenticate(watched)
+	if cancel(); <-abandoned {
+		return flow.ErrStalled
+	}
+	return err
+}
+
+// tunnelOpensWhile opens a tunnel and closes it. It returns false as soon as a step fails or needed does.
+func (a *attempt) tunnelOpensWhile(ctx context.Context, needed func() bool) bool {
+	socket, err := a.dialer.dialWeb(ctx, a.url)
+	if err != nil {
+		return false
+	}
+	defer socket.Close()
+	if !needed() {
+		return false
+	}
+	outer := tls.Client(socket, outerTLS(a.url.Hostname(), a.dialer.sessions))
+	c, err := upgrade(ctx, &transport{Conn: outer, socket: socket}, a.url, a.to.addr)
+	return err == nil && c.Close() == nil && needed()
 }
 
 func (a *attempt) openTunnel(ctx context.Context, watched net.Conn, authenticate func(net.Conn) error) error {

@@ -20,6 +20,9 @@ const (
 	headStart = 2 * time.Second
 	// shortHeadStart replaces it if the last connection to any master needed a tunnel.
 	shortHeadStart = 100 * time.Millisecond
+	// silenceDelay is how long a handshake at the sync port may get no response before a tunnel is tried too. At
+	// 2.4 kbit/s, a ClientHello and one full packet take 10 seconds.
+	silenceDelay = 12 * time.Second
 	// proxyErrorDelay is how long a proxy's error waits for a sync port that is not known to work.
 	proxyErrorDelay = 3 * time.Second
 )

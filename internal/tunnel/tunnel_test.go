@@ -230,3 +230,60 @@ func TestLearn_KeepsAnEarlierURLUntilTheNewOneWorks(t *testing.T) {
 		}
 	})
 }
+
+func TestDial_LeavesASilentPortEarly(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		o.firewall = acceptAndIgnore
+		start := time.Now()
+		c := must(peer.Dial(t.Context(), o.Dial, syncAddr, &tls.Config{InsecureSkipVerify: true}))
+		defer flow.Of(c).Close()
+		if took := time.Since(start); took > 13*time.Second || echo(c) != nil {
+			t.Errorf("connected after %v, or the tunnel fails", took)
+		}
+	})
+}
+
+func TestDial_KeepsThePortOnASlowLink(t *testing.T) {
+	t.Setenv("NO_PROXY", "*")
+	for _, queued := range []int{0, 9000} { // bytes ahead of the ClientHello
+		synctest.Test(t, func(t *testing.T) {
+			network := simnet.New(simnet.Config{Bandwidth: 300})
+			t.Cleanup(func() { network.Close() })
+			hq, branch := network.Host("London", "hq"), network.Host("Tokyo", "branch")
+			serveEcho(t, must(hq.Listen("7400")), must(hq.Listen("443")))
+			defer must(hq.Listen("9")).Close()
+			other, dials := must(branch.Dial(t.Context(), "hq:9")), 0
+			d := tunnel.NewDialer(func(ctx context.Context, addr string) (net.Conn, error) {
+				c, err := branch.Dial(ctx, addr)
+				if dials++; addr == syncAddr {
+					must(other.Write(make([]byte, queued)))
+				}
+				return c, err
+			}, "", map[string]string{syncAddr: masterURL})
+			c := must(peer.Dial(t.Context(), d.Dial, syncAddr, &tls.Config{InsecureSkipVerify: true}))
+			defer flow.Of(c).Close()
+			if d.TunnelURL(syncAddr) != "" || (dials == 1) != (queued == 0) {
+				t.Errorf("behind %d bytes: %d dials, tunnel %q", queued, dials, d.TunnelURL(syncAddr))
+			}
+		})
+	}
+}
+
+func TestAccept_TunnelHasTheAddressOfItsRequest(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		l := tunnel.Listen(must(o.hq.Listen("1")), nil)
+		defer l.Close()
+		serveTLS(t, must(o.hq.Listen("2")), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			r.RemoteAddr = "192.0.2.1:5"
+			l.ServeHTTP(w, r)
+		}))
+		client := must(o.Dial(t.Context(), "https://hq:2"))
+		defer client.Close()
+		must(tunnel.Check(t.Context(), client))
+		c := must(l.Accept())
+		defer c.Close()
+		if from := c.RemoteAddr(); from.Network() != "tunnel" || from.String() != "192.0.2.1:5" {
+			t.Errorf("got %s %s", from.Network(), from)
+		}
+	})
+}
