@@ -45,6 +45,9 @@ func (r *Reloadable) Run(ctx context.Context) error {
 // Check implements [reload.Service].
 func (*Reloadable) Check(config.Settings) ([]string, error) { return nil, nil }
 
+// Retry implements [reload.Service].
+func (r *Reloadable) Retry() { r.listener.Retry() }
+
 // Drain implements [reload.Service].
 func (r *Reloadable) Drain() {
 	r.commands.restarting.Store(true)

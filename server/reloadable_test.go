@@ -1,11 +1,13 @@
 package server_test
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/reload"
 	"github.com/tradepost-crm/tradepost/server/servertest"
+	"github.com/tradepost-crm/tradepost/test/certtest"
 )
 
 // supervise runs the stopped node n under a supervisor. The result reloads it with changed settings, or with an error.
@@ -121,4 +124,20 @@ func TestReload_DoesNotReopenOnAFullDisk(t *testing.T) {
 	})
 	reloadWith(func(s *config.Settings) error { s.FileMB = 7; return nil })
 	awaitConfigProblem(t, hq, "not applied: the disk is full")
+}
+
+func TestReload_ReadsTheWebCertificate(t *testing.T) {
+	t.Parallel()
+	hq, dir := servertest.NewMaster(t), t.TempDir()
+	hq.Stop()
+	certtest.WriteWebCert(t, dir, 1)
+	hq.Settings.WebCert, hq.Settings.WebKey = filepath.Join(dir, "web.crt"), filepath.Join(dir, "web.key")
+	reloadWith := supervise(t, hq, func(string, bool) {})
+	renewed := certtest.WriteWebCert(t, dir, 2)
+	for range 2 { // the second waits for the first
+		reloadWith(func(*config.Settings) error { return nil })
+	}
+	c, err := tls.Dial("tcp", hq.Settings.Listen.HTTP, &tls.Config{RootCAs: renewed, ServerName: "crm.example"})
+	must(t, err)
+	c.Close()
 }

@@ -46,6 +46,9 @@ func (r Reloadable) Check(shared config.Settings) (files []string, err error) {
 	return slices.Compact(files), err
 }
 
+// Retry implements [reload.Service].
+func (r Reloadable) Retry() { r.https.Retry() }
+
 // Drain does nothing, because each organization waits for its requests when it closes.
 func (Reloadable) Drain() {}
 

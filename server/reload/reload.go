@@ -39,6 +39,8 @@ type Service interface {
 
 	// Check validates new settings, and returns the files that the service reads besides those that they name.
 	Check(config.Settings) (files []string, err error)
+	// Retry repeats failed requests for web certificates, whose cause an admin may have corrected. It does not wait.
+	Retry()
 	// Drain announces, while Run is running, that Reopen will follow. It lets requests in progress finish.
 	Drain()
 	// Reopen opens the successor of a closed service. After an error, it can be called again.
@@ -133,6 +135,7 @@ func (sv *Supervisor) runUntilChange(ctx context.Context) (*change, error) {
 		case err := <-done:
 			return nil, err
 		case <-sv.cfg.Signals:
+			sv.service.Retry()
 		}
 		switch next, err := sv.load(); {
 		case err != nil:

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
@@ -42,7 +43,8 @@ type renewer struct {
 	maxDelay time.Duration // after a failure
 	dir      string        // "" keeps the certificates only in memory
 
-	states sync.Map // by name; only run changes it
+	states sync.Map    // by name; only run changes it
+	retry  atomic.Bool // makes the next poll ignore the delays after failures
 }
 
 // A state is what a renewer has for one name.
@@ -94,8 +96,12 @@ func (r *renewer) remove(name string) {
 }
 
 func (r *renewer) renewDue(ctx context.Context, names []string) {
+	retry := r.retry.Swap(false)
 	for _, name := range names {
 		s := r.state(name)
+		if retry && s.delay > 0 { // minRenewalInterval still applies
+			s = state{cert: s.cert, delay: s.delay}
+		}
 		if ctx.Err() == nil && !time.Now().Before(s.next) && (s.cert == nil || r.due(s.cert.Leaf, r.env.Now())) {
 			r.states.Store(name, r.renew(ctx, name, s))
 		}

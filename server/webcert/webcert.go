@@ -126,6 +126,16 @@ func (l *Listener) Reload() error {
 	return nil
 }
 
+// Retry makes [Listener.Run] repeat the failed requests for certificates within a second. l may be nil.
+func (l *Listener) Retry() {
+	if l == nil {
+		return
+	}
+	for _, r := range l.renewers {
+		r.retry.Store(true)
+	}
+}
+
 func (l *Listener) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	name := strings.ToLower(hello.ServerName)
 	if name == LocalName {

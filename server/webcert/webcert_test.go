@@ -1,13 +1,16 @@
 package webcert
 
 import (
+	"context"
 	"crypto/x509"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/test/certtest"
 )
 
@@ -52,4 +55,24 @@ func TestProblem_WarnsBeforeBrowsersRefuse(t *testing.T) {
 			t.Errorf("%+v: got %+v", c, got)
 		}
 	}
+}
+
+func TestRetry_SkipsOneDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		orders, env := 0, config.Env{Logger: slog.New(slog.DiscardHandler)}
+		r := newClusterRenewer(Config{Env: env, Sign: func(context.Context, string, []byte) ([]byte, error) {
+			orders++
+			return nil, os.ErrDeadlineExceeded
+		}})
+		r.states.Store("wrong-clock", state{next: time.Now().Add(minRenewalInterval)})
+		for want := 1; want <= 2; want++ {
+			for range 2 {
+				r.renewDue(t.Context(), []string{"failing", "wrong-clock"})
+			}
+			if orders != want {
+				t.Errorf("got %d orders, want %d", orders, want)
+			}
+			(&Listener{renewers: []*renewer{r}}).Retry()
+		}
+	})
 }
