@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 )
 
 // FileName is the name of the configuration file in a data directory.
@@ -78,7 +80,7 @@ func Encode(s Settings) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(s.Path(FileName))
+	text, err := dirowner.ReadFile(s.Dir, s.Path(FileName))
 	if errors.Is(err, fs.ErrNotExist) {
 		text, err = []byte(fileHeader), nil
 	}

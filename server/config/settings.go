@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -23,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/internal/s3"
@@ -131,7 +131,7 @@ func Invalid(item, format string, args ...any) error {
 // LoadFile overrides s with the keys of a YAML file. An unknown key, a wrong type or a second document is
 // an error that names the file and line.
 func (s *Settings) LoadFile(path string) error {
-	b, err := os.ReadFile(path)
+	b, err := dirowner.ReadFile(s.Dir, path)
 	if err != nil {
 		return Invalid(path, "cannot read the file: %v", err)
 	}

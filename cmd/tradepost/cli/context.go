@@ -63,14 +63,14 @@ Nodes on a private network need --ca-file: download /web-ca.crt from a master.`,
 		}
 		newContext := contexts.Context{Name: args[0], Addr: c.Addr, CAFile: c.CAFile}
 		if c.CAFile != "" {
-			if _, err := caTransport(c, c.CAFile); err != nil {
+			if _, err := caTransport(c.ReadFile, c.CAFile); err != nil {
 				return err
 			}
 		}
 		if cmd.Flags().Changed("token-file") { // ignore TRADEPOST_TOKEN_FILE, which may be for another node
 			newContext.TokenFile = c.TokenFile
 		}
-		if _, err := c.readToken(target{tokenFile: newContext.TokenFile}); err != nil {
+		if _, err := c.readToken(target{tokenFile: newContext.TokenFile}, c.ReadFile); err != nil {
 			return err
 		}
 		path := c.ContextsFile()

@@ -206,11 +206,11 @@ func (c *Env) resolveGlobals(cmd *cobra.Command) error {
 
 // readToken reads the target's bearer token, and stores the file's tokens for other nodes in
 // c.otherTokens. It returns "" if requests are to be sent without a token.
-func (c *Env) readToken(t target) (string, error) {
+func (c *Env) readToken(t target, read func(string) ([]byte, error)) (string, error) {
 	if t.tokenFile == "" {
 		return "", nil
 	}
-	b, err := c.ReadFile(t.tokenFile)
+	b, err := read(t.tokenFile)
 	if err != nil && t.tokenOptional {
 		return "", nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/internal/contexts"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
@@ -105,11 +106,15 @@ func (c *Env) newClient(useCurrentContext bool, localSettings func() (config.Set
 	if err != nil {
 		return nil, err
 	}
-	token, err := c.readToken(t)
+	local, _ := localSettings() // resolveTarget has reported the error if it matters
+	read := c.ReadFile
+	if t.hasTokenOf(local) {
+		read = func(string) ([]byte, error) { return dirowner.ReadFile(local.Dir, local.Path("admin.token")) }
+	}
+	token, err := c.readToken(t, read)
 	if err != nil {
 		return nil, err
 	}
-	local, _ := localSettings() // resolveTarget has reported the error if it matters
 	h := &http.Client{Timeout: c.Timeout}
 	if h.Transport, err = newTransport(c, t, local); err != nil {
 		return nil, err
@@ -125,6 +130,13 @@ type target struct {
 	tokenOptional bool   // tokenFile is only a default, and may be missing
 	caFile        string // PEM certificates to trust besides the system's
 	isLocal       bool   // addr is the node on this machine
+}
+
+// hasTokenOf reports whether t uses the admin.token of the node with settings s.
+func (t target) hasTokenOf(s config.Settings) bool {
+	used, _ := filepath.Abs(t.tokenFile)
+	own, err := filepath.Abs(s.Path("admin.token"))
+	return err == nil && used == own
 }
 
 func (c *Env) resolveTarget(useCurrentContext bool, localSettings func() (config.Settings, error)) (target, error) {

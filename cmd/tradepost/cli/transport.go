@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -13,16 +12,23 @@ import (
 	"github.com/tradepost-crm/tradepost/app/webca"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/webcert"
 )
 
 // newTransport returns the transport to t and to the other nodes of its cluster. It trusts the system's CAs, and the
-// CA file or else the web CA of the node on this machine.
-func newTransport(c *Env, t target, local config.Settings) (http.RoundTripper, error) {
-	remote, err := caTransport(c, cmp.Or(t.caFile, webcert.CAFile(cmp.Or(local.Dir, config.Default().Dir))))
-	if t.caFile != "" && err != nil {
-		return nil, err
+// CA file. Without one, it trusts the local node's web CA only for that node or with its token, because anyone may have
+// created the directory.
+func newTransport(c *Env, t target, local config.Settings) (_ http.RoundTripper, err error) {
+	readLocal := func(path string) ([]byte, error) { return dirowner.ReadFile(local.Dir, path) }
+	var remote *http.Transport
+	if t.caFile != "" {
+		if remote, err = caTransport(c.ReadFile, t.caFile); err != nil {
+			return nil, err
+		}
+	} else if t.isLocal || t.hasTokenOf(local) {
+		remote, _ = caTransport(readLocal, webcert.CAFile(local.Dir)) // not every cluster has one
 	}
 	selected := &http.Transport{DisableKeepAlives: true}
 	r := router{url: t.addr, selected: selected, others: http.DefaultTransport}
@@ -33,9 +39,9 @@ func newTransport(c *Env, t target, local config.Settings) (http.RoundTripper, e
 	switch {
 	case t.isLocal && local.TLSSource() != config.TLSNone:
 		selected.DialContext = dialOnly(localAddr(local))
-		if text, err := c.ReadFile(webcert.LocalFile(local.Dir)); err == nil {
+		if text, err := readLocal(webcert.LocalFile(local.Dir)); err == nil {
 			selected.TLSClientConfig = webcert.LocalTLS(text)
-		} else if own, err := caTransport(c, local.WebCert); err == nil { // the user may not read the data directory
+		} else if own, err := caTransport(readLocal, local.WebCert); err == nil { // the user may not read the data directory
 			selected.TLSClientConfig = own.TLSClientConfig
 		}
 	case strings.HasSuffix(nodeurl.Host(t.addr), ".localhost"): // many system resolvers do not know these (RFC 6761)
@@ -47,8 +53,8 @@ func newTransport(c *Env, t target, local config.Settings) (http.RoundTripper, e
 }
 
 // caTransport returns a transport that also trusts the certificates in a PEM file.
-func caTransport(c *Env, file string) (*http.Transport, error) {
-	text, err := c.ReadFile(file)
+func caTransport(read func(string) ([]byte, error), file string) (*http.Transport, error) {
+	text, err := read(file)
 	if err != nil {
 		return nil, UsageError("--ca-file", "%s: %s", file, ErrorCause(err))
 	}

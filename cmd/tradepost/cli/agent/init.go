@@ -63,11 +63,12 @@ away from the server.`,
 		if o.Settings, err = sf.prepare(c, cmd); err != nil {
 			return err
 		}
-		if sf.start && datadir.HasNode(o.Settings.Dir) {
-			err = continueInit(c, o)
-		} else {
-			err = initCluster(cmd.Context(), c, o)
-		}
+		err = asDirOwner(o.Settings, func() error {
+			if sf.start && datadir.HasNode(o.Settings.Dir) {
+				return continueInit(c, o)
+			}
+			return initCluster(cmd.Context(), c, o)
+		})
 		if err != nil {
 			return err
 		}

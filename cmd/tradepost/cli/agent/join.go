@@ -10,8 +10,10 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // maxJoinFileBytes is the maximum size of a join token file.
@@ -55,7 +57,12 @@ the other masters can reach each other. If anything fails, fix it and repeat the
 			ctx, cancel = cli.WithTimeout(ctx, c)
 			defer cancel()
 		}
-		id, err := server.Join(ctx, s, joinToken, config.Env{Now: c.Now, Logger: newLogger(c, s)})
+		var id datadir.Identity
+		err = asDirOwner(s, func() (err error) {
+			env := config.Env{Now: c.Now, Logger: newLogger(c, s), Listen: dirowner.Listen, ListenHTTP: dirowner.Listen}
+			id, err = server.Join(ctx, s, joinToken, env)
+			return err
+		})
 		if err != nil {
 			return err
 		}

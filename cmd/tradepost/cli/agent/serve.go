@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -106,11 +106,22 @@ func serveNode(ctx context.Context, c *cli.Env, cfg reload.Config) error {
 	if err == nil {
 		err = restartOrLock(ctx, c, s.Dir, cli.RunSupervised(ctx, c, sv.Run, sv.Status))
 	}
-	return cmp.Or(err, datadir.ChownToDirOwner(s, ".")) // root may have run the service's node by hand
+	return err
 }
 
 // reloadConfig loads the settings of a node or host that runs in this process. From then on, SIGHUP reloads them.
+// Root first restarts as the owner of the data directory, who controls the settings.
 func reloadConfig(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (cfg reload.Config, err error) {
+	s, err := c.NodeSettings(sf.config, sf.values.Dir)
+	if err == nil {
+		err = returnFilesToOwner(s.Dir)
+	}
+	if err != nil {
+		return cfg, err
+	}
+	if err := dirowner.Exec(s.Dir, c.Restart); err != nil {
+		return cfg, cli.UsageError(s.Dir, "%v; install the binary where that user can run it, such as /usr/local/bin", err)
+	}
 	cfg.Signals, cfg.Level = c.CatchHangup(), new(slog.LevelVar)
 	cfg.Load = func() (config.Settings, error) { return loadStartableSettings(c, sf, flags) }
 	if cfg.Settings, err = cfg.Load(); err == nil {

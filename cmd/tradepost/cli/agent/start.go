@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/systemd"
@@ -61,6 +62,22 @@ func (sf *startFlags) prepare(c *cli.Env, cmd *cobra.Command) (s config.Settings
 	}
 	s.ExtraFile = "" // the service does not read it, so its settings must be saved too
 	return s, cmp.Or(systemd.Install(cmd.Context()), systemd.KeepTrustedCAs(c.LookupEnv))
+}
+
+// asDirOwner calls fn with the rights of the data directory's owner, who may have put links in it.
+func asDirOwner(s config.Settings, fn func() error) error {
+	if err := returnFilesToOwner(s.Dir); err != nil {
+		return err
+	}
+	return dirowner.Do(s.Dir, fn)
+}
+
+// returnFilesToOwner gives the owner of a node's directory the files that root has left there.
+func returnFilesToOwner(dir string) error {
+	if !datadir.HasNode(dir) {
+		return datadir.ChownExisting(dir, config.FileName)
+	}
+	return datadir.ChownExisting(dir, ".")
 }
 
 func isServiceDir(c *cli.Env, dir string) bool {
@@ -115,7 +132,7 @@ func startService(ctx context.Context, c *cli.Env, dir string, isFirst bool) err
 	for _, p := range status.Problems {
 		c.Note("Warning: %s. %s", p.Message, p.Remedy)
 	}
-	if message, err := c.ReadFile(s.Path(datadir.StartMessageFile)); err == nil && isFirst {
+	if message, err := dirowner.ReadFile(s.Dir, s.Path(datadir.StartMessageFile)); err == nil && isFirst {
 		for line := range strings.Lines(string(message)) {
 			c.Note("%s", strings.TrimSuffix(line, "\n"))
 		}
