@@ -39,6 +39,9 @@ const (
 	IntentCredentialReset  = IntentCredentialPrefix + "reset" // voids all earlier credentials
 	IntentRecoveryCode     = IntentCredentialPrefix + "recovery"
 	IntentRecoveryPrefix   = IntentRecoveryCode + "." // followed by a proof; see RecoveryCodeKey
+
+	// IntentBranchInvitation creates an invitation whose link leads to a branch, which can therefore read its secret.
+	IntentBranchInvitation = IntentCredentialPrefix + "invitation.branch"
 )
 
 // IntentInboundPrefix starts the intents of the edits for call events and form submissions. If the masters reject one that

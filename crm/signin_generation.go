@@ -20,8 +20,9 @@ type Generation struct {
 	Latest      string // changes with every revocation
 	Repeated    string // changes when restored masters repeat a branch's revocation; ends sessions, and voids no credential
 
-	// SetAtBranch is true if a branch or a site manager has created a credential since the last reset at a master.
-	// They may then hold any of the user's credentials, because one is enough to add others.
+	// SetAtBranch is true if a branch or a site manager has created a credential, or an invitation has led to a branch,
+	// since the last reset at a master. They may then hold any of the user's credentials, because one is enough to add
+	// others. It only restricts; it never authorizes an edit.
 	SetAtBranch bool
 }
 

@@ -123,3 +123,74 @@ func TestURL_LinksFollowAMaster(t *testing.T) {
 		}
 	})
 }
+
+func inStaffedSiteWithURLs(t *testing.T, test func(*staffedSite)) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		s := &staffedSite{T: t, ids: map[string]string{}}
+		s.hq, s.lisbon = newPairWithURLs(t)
+		must(t, s.hire(s.hq.Client, "ana", nil))
+		test(s)
+	})
+}
+
+func (s *staffedSite) accepts(n *servertest.Node, secret string) bool {
+	return s.session(n, api.Fields{"invitation": secret, "password": secondStaffPassword}) != nil
+}
+
+func TestURL_InvitationToABranchEndsWithAPromotion(t *testing.T) {
+	for _, acceptedAt := range []string{"lisbon", "hq", "nowhere"} {
+		t.Run(acceptedAt, func(t *testing.T) {
+			inStaffedSiteWithURLs(t, func(s *staffedSite) {
+				secret := wantInvitation(s.T, s.hq, s.ids["ana"], privateBranch)
+				if n := map[string]*servertest.Node{"lisbon": s.lisbon, "hq": s.hq}[acceptedAt]; n != nil {
+					s.accepts(n, secret)
+					s.lisbon.Sync(s, s.hq)
+					s.wantSignIn("ana", secondStaffPassword, true, s.hq, s.lisbon)
+				}
+				must(s.T, s.edit(s.hq.Client, "ana", api.Fields{"roles": []string{"admin"}}))
+				s.wantSignIn("ana", secondStaffPassword, false, s.hq)
+				if s.accepts(s.hq, secret) {
+					s.Error("the branch can accept the invitation of an admin")
+				}
+			})
+		})
+	}
+}
+
+func TestURL_InvitationAvoidsTheBranchDuringBreakGlass(t *testing.T) {
+	inStaffedSiteWithURLs(t, func(s *staffedSite) {
+		request := api.BreakGlassRequest{Role: "admin", Reason: "Outage"}
+		grant, err := s.hq.ClientOf(s.T, s.ids["ana"]).BreakGlass().Request(s.Context(), request, servertest.WaitCommitted)
+		must(s.T, err)
+		_, err = s.hq.Client.BreakGlass().Update(s.Context(), grant.Item.ID, "approve", servertest.WaitCommitted)
+		must(s.T, err)
+		wantInvitation(s.T, s.hq, s.ids["ana"], publicHQ)
+	})
+}
+
+func TestURL_ResetLeadsToTheNodeThatMadeIt(t *testing.T) {
+	inStaffedSiteWithURLs(t, func(s *staffedSite) {
+		reset := func(at *servertest.Node, base string) {
+			s.lisbon.Sync(s, s.hq)
+			got, err := at.Client.Users().Invite(s.Context(), s.ids["ana"], true, false)
+			if secret, ok := strings.CutPrefix(got.URL, base+"/signin#invitation="); !ok || !s.accepts(at, secret) {
+				s.Fatalf("got %q, %v, want a working link to %s", got.URL, err, base)
+			}
+		}
+		reset(s.lisbon, privateBranch)
+		reset(s.hq, publicHQ)
+		must(s.T, s.edit(s.hq.Client, "ana", api.Fields{"roles": []string{"admin"}}))
+		s.wantSignIn("ana", secondStaffPassword, true, s.hq)
+	})
+}
+
+func TestURL_InvitationGivesASiteManagerNoAccess(t *testing.T) {
+	inStaffedSiteWithURLs(t, func(s *staffedSite) {
+		must(s.T, s.delegate("billing"))
+		_, mia := s.hq.AddUser(s.T, "manager", "lisbon")
+		wantInvitation(s.T, s.hq, s.ids["ana"], privateBranch)
+		_, err := mia.Users().Invite(s.Context(), s.ids["ana"], false, false)
+		servertest.WantCode(s.T, err, crm.CodeForbidden)
+		servertest.WantCode(s.T, mia.Users().SetPassword(s.Context(), s.ids["ana"], firstStaffPassword), crm.CodeForbidden)
+	})
+}

@@ -106,38 +106,53 @@ func (s *Service) Invite(ctx context.Context, c *app.Call, in Input[api.InviteRe
 	if err != nil {
 		return out, err
 	}
-	base, trustURL, err := invitationBase(ctx, c, id)
+	reset := in.Body.ResetCredentials
+	target, err := findInvitationTarget(ctx, c, id, reset)
 	if err != nil {
 		return out, err
 	}
-	secret, expiresAt, err := s.Authenticator.Invite(ctx, c.Actor, id, in.Body.ResetCredentials)
-	path := invitationPath + secret
-	if err != nil || !in.Body.SendEmail {
-		return api.Invitation{URL: base + path, TrustURL: trustURL, ExpiresAt: expiresAt}, err
+	options := identity.InviteOptions{Reset: reset, ViaBranch: target.isBranch}
+	secret, expiresAt, err := s.Authenticator.Invite(ctx, c.Actor, id, options)
+	if err == nil && target.isBranch { // a promotion just before the edit has not revoked the invitation
+		target, err = findInvitationTarget(ctx, c, id, reset)
 	}
-	notice := outgoing.Notice{Kind: mail.Invitation, To: recipient, Base: base, Path: path}
-	notice.Data.TrustLink = trustURL
+	if err != nil {
+		return out, err
+	}
+	path := invitationPath + secret
+	if !in.Body.SendEmail {
+		return api.Invitation{URL: target.url + path, TrustURL: target.trustURL, ExpiresAt: expiresAt}, nil
+	}
+	notice := outgoing.Notice{Kind: mail.Invitation, To: recipient, Base: target.url, Path: path}
+	notice.Data.TrustLink = target.trustURL
 	return s.sendInvitation(ctx, notice, expiresAt)
 }
 
-// invitationBase returns the URL of the user's branch if it may set their password, and otherwise that of head office.
-func invitationBase(ctx context.Context, c *app.Call, user crm.RecordID) (base, trustURL string, err error) {
+// An invitationTarget is the node to which an invitation leads.
+type invitationTarget struct {
+	url, trustURL string
+	isBranch      bool
+}
+
+// findInvitationTarget returns the user's branch if it may set their password, and otherwise head office. A reset at
+// a master always leads to head office, because its purpose may be to take the account back from the branch.
+func findInvitationTarget(ctx context.Context, c *app.Call, user crm.RecordID, reset bool) (t invitationTarget, err error) {
+	isResetAtMaster := reset && c.App.Env().Master
 	_, err = c.App.TrustedNode(app.System).Read(ctx, app.Local, func(rd *store.Reader) error {
 		e, rec, err := app.LiveRecord(rd, "user", user)
 		if err != nil {
 			return err
 		}
-		urls, err := app.URLsOf(rd, c.App.Env())
-		reachesBeyondSite := func(role string) bool { return access.ReachesBeyondSite(rd.Schema(), role) }
-		base = urls.ForSite(e.Row(rec).Text(field.Site))
-		if slices.ContainsFunc(e.Row(rec).Value(field.Roles).Set(), reachesBeyondSite) {
-			base = urls.HeadOffice()
-		}
+		urls, urlErr := app.URLsOf(rd, c.App.Env())
 		policy, policyErr := webca.ReadPolicy(rd)
-		trustURL = policy.TrustPage(base, urls.HeadOffice())
-		return cmp.Or(err, policyErr)
+		limited, err := access.IsLimitedToSite(rd, e.Row(rec), c.App.Now())
+		if t.url = urls.HeadOffice(); limited && !isResetAtMaster {
+			t.url = urls.ForSite(e.Row(rec).Text(field.Site))
+		}
+		t.isBranch, t.trustURL = t.url != urls.HeadOffice(), policy.TrustPage(t.url, urls.HeadOffice())
+		return cmp.Or(err, urlErr, policyErr)
 	})
-	return base, trustURL, err
+	return t, err
 }
 
 // sendInvitation emails an invitation. If the email has to wait, the caller gets a user's link, which they could also

@@ -118,11 +118,15 @@ func (a *Authenticator) replaceOwnPassword(ctx context.Context, client Client, u
 	return a.startSession(ctx, client, current, method, a.cfg.Now())
 }
 
+// InviteOptions are the options of [Authenticator.Invite].
+type InviteOptions struct {
+	Reset     bool // also delete all other credentials and sign the user out
+	ViaBranch bool // the link leads to a branch; at a master, it must not be combined with Reset
+}
+
 // Invite returns a single-use secret with which a user can set a password at their own site or at a master. The
-// secret expires after [InvitationTTL]. Invite revokes the previous invitation. If resetCredentials is set, it
-// also deletes all other credentials and signs out the user, for example because they have lost their second
-// factor.
-func (a *Authenticator) Invite(ctx context.Context, actor string, user crm.RecordID, resetCredentials bool) (secret string, expiresAt time.Time, err error) {
+// secret expires after [InvitationTTL]. Invite revokes the previous invitation.
+func (a *Authenticator) Invite(ctx context.Context, actor string, user crm.RecordID, o InviteOptions) (secret string, expiresAt time.Time, err error) {
 	usr, err := a.requireUser(ctx, user)
 	if err != nil {
 		return "", expiresAt, err
@@ -130,7 +134,10 @@ func (a *Authenticator) Invite(ctx context.Context, actor string, user crm.Recor
 	secret = rand.Text()
 	c := a.newCredentialChange(actor, "invitation", usr)
 	expiresAt = c.now.Add(InvitationTTL).UTC().Truncate(time.Second)
-	if resetCredentials {
+	if o.ViaBranch {
+		c.Intent = crm.IntentBranchInvitation
+	}
+	if o.Reset {
 		c.reset(usr)
 		if err := a.addSignOutOp(ctx, c); err != nil {
 			return "", expiresAt, err

@@ -2,6 +2,7 @@ package access
 
 import (
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
@@ -109,16 +110,22 @@ func (u userEntity) branchMaySetCredential(d *decide.Draft, before, credential *
 	return u.isManagedByBranch(d, user)
 }
 
-// isManagedByBranch reports whether the user belongs to the author's site and has no role, including a
-// break-glass role, that gives access beyond that site.
+// isManagedByBranch reports whether the user belongs to the author's site and has no access beyond it.
 func (u userEntity) isManagedByBranch(d *decide.Draft, user *crm.Record) (bool, error) {
-	reachesBeyondSite := func(role string) bool { return ReachesBeyondSite(d.Schema(), role) }
-	row := u.Row(user)
-	if crm.FoldCase(row.Text(field.Site)) != crm.FoldCase(d.Site()) ||
-		slices.ContainsFunc(row.Value(field.Roles).Set(), reachesBeyondSite) {
+	if crm.FoldCase(u.Row(user).Text(field.Site)) != crm.FoldCase(d.Site()) {
 		return false, nil
 	}
-	breakGlass, err := BreakGlassOf(d.Before(), row.Text(field.Email), 0, d.Now().Time())
+	return IsLimitedToSite(d.Before(), u.Row(user), d.Now().Time())
+}
+
+// IsLimitedToSite reports whether none of a user's roles, including a break-glass role, gives access beyond their
+// site. v must not be restricted.
+func IsLimitedToSite(v crm.View, user crm.Row, now time.Time) (bool, error) {
+	reachesBeyondSite := func(role string) bool { return ReachesBeyondSite(v.Schema(), role) }
+	if slices.ContainsFunc(user.Value(field.Roles).Set(), reachesBeyondSite) {
+		return false, nil
+	}
+	breakGlass, err := BreakGlassOf(v, user.Text(field.Email), 0, now)
 	return breakGlass == nil || !reachesBeyondSite(breakGlass.Value(crm.BreakGlassRole).Str()), err
 }
 

@@ -108,7 +108,7 @@ func (c *signInChange) apply(d *decider) error {
 			return err
 		}
 	}
-	g.SetAtBranch = g.SetAtBranch || len(c.created) > 0 && bySite
+	g.SetAtBranch = g.SetAtBranch || len(c.created) > 0 && (bySite || d.m.Intent == crm.IntentBranchInvitation)
 	for _, cell := range g.Cells() {
 		if c.after.Value(cell.Field).Str() != cell.Value.Str() {
 			d.put(d.edit(c.after), cell.Field, cell.Value)
