@@ -25,6 +25,7 @@ const (
 	NodeProtocol  FieldID = 27 // newest protocol version that it supports; empty: not reported yet
 
 	NodeRequestedURL FieldID = 290 // a replica's URL setting, if it differed from NodeURL; untrusted until approved
+	NodeBlockedUntil FieldID = 291 // a stolen replica: when its last web certificate has expired
 
 	NodeEnrollment FieldID = 210 // JSON: its latest request to replace an expired certificate
 	NodeImportedAt FieldID = 275 // when its second copy was last imported
@@ -39,6 +40,7 @@ func nodeEntity() *Entity {
 			newField(NodeSyncAddr, "sync_address", "Sync address", Text),
 			newField(NodeURL, "url", "URL", Text).with(maxBytes(300)),
 			newField(NodeRequestedURL, "requested_url", "Requested URL", Text).with(maxBytes(300)),
+			newField(NodeBlockedUntil, "blocked_until", "URL blocked until", Instant),
 			newField(NodeStatus, "status", "Status", Choice).with(options("active", "removed")),
 			newField(NodeCity, "city", "City", Text),
 			newField(NodeRaftAddr, "raft_address", "Raft address", Text),

@@ -161,6 +161,9 @@ func (s *joinServer) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
 		if err := plan.checkURL(req.URL, members); err != nil {
 			return err
 		}
+		if err := nodeurl.CheckNotStolen(req.URL, tx.Scan(crm.EntityNode), s.now()); err != nil {
+			return err
+		}
 		version, err := tx.Version(tok)
 		plan.request = plan.buildRequest(tok, version, req)
 		return err

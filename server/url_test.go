@@ -9,7 +9,10 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/servertest"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 const (
@@ -192,5 +195,38 @@ func TestURL_InvitationGivesASiteManagerNoAccess(t *testing.T) {
 		_, err := mia.Users().Invite(s.Context(), s.ids["ana"], false, false)
 		servertest.WantCode(s.T, err, crm.CodeForbidden)
 		servertest.WantCode(s.T, mia.Users().SetPassword(s.Context(), s.ids["ana"], firstStaffPassword), crm.CodeForbidden)
+	})
+}
+
+func TestURL_OfAStolenBranchIsBlocked(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPairWithURLs(t)
+		nodes, ctx := hq.Client.Nodes(), t.Context()
+		servertest.Eventually(t, hq.Keys().CheckCanEncrypt)
+		_, err := nodes.Remove(ctx, branch.Identity().Node, api.NodeRemoval{Force: true})
+		must(t, err)
+		earlier := addNode(t, hq, api.NewNode{Site: "lisbon", URL: privateBranch})
+		for range 2 {
+			_, err = nodes.Remove(ctx, branch.Identity().Node, api.NodeRemoval{Stolen: true})
+			must(t, err)
+		}
+		wantRefusal(t, joinError(t, servertest.Settings(t), earlier.Token), crm.CodeInvalid, "stolen")
+		for _, role := range crm.JoinRoles {
+			_, err = nodes.Add(ctx, api.NewNode{Site: "lisbon", Role: role, URL: privateBranch + ":8443"})
+			wantRefusal(t, err, crm.CodeInvalid, "stolen")
+		}
+		next := hq.Join(t, "lisbon", auth.RoleReplica, servertest.WithURL("https://lisbon2.crm.internal"))
+		setURL(t, next, privateBranch, hq)
+		wantRefusal(t, nodes.Approve(ctx, next.Identity().Node, api.NodeApproval{URL: privateBranch}), crm.CodeInvalid, "stolen")
+
+		_, err = hq.Backend().Read(ctx, app.Local, func(rd *store.Reader) error {
+			after := func(days int) error {
+				records := rd.Scan(rd.Schema().EntityByID(crm.EntityNode))
+				return nodeurl.CheckNotStolen(privateBranch, records, hq.App().Now().AddDate(0, 0, days))
+			}
+			wantRefusal(t, after(729), crm.CodeInvalid, "stolen")
+			return after(731)
+		})
+		must(t, err)
 	})
 }

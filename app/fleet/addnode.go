@@ -212,8 +212,15 @@ func (p *nodePlan) checkURL(rd *app.Reader) error {
 			return err
 		}
 	}
+	return checkCertifiable(rd, p.claim(), 0)
+}
+
+// checkCertifiable refuses a URL for which the node could get no certificate, or a thief has one. A new node is 0.
+func checkCertifiable(rd *app.Reader, claim nodeurl.Claim, node crm.NodeID) error {
+	stolenErr := nodeurl.CheckNotStolen(claim.URL, rd.Scan(rd.Schema().EntityByID(crm.EntityNode)), rd.App.Now())
 	policy, err := webca.ReadPolicy(rd.Reader)
-	return cmp.Or(err, policy.CheckURL(p.grant.URL, p.grant.Site, p.claim().Master))
+	policy.Nodes = slices.DeleteFunc(policy.Nodes, func(other webca.Node) bool { return other.ID == node })
+	return cmp.Or(err, stolenErr, policy.CheckURL(claim.URL, claim.Site, claim.Master))
 }
 
 func (p *nodePlan) claim() nodeurl.Claim {

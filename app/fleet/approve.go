@@ -1,14 +1,12 @@
 package fleet
 
 import (
-	"cmp"
 	"context"
-	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/webca"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 )
 
 // Approve grants one request of a replica at a master: for a new URL, or to replace its expired certificate. Approving
@@ -36,9 +34,7 @@ func approveURL(ctx context.Context, c *app.Call, node Node, url string) error {
 		return err
 	}
 	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) error {
-		policy, err := webca.ReadPolicy(rd.Reader)
-		policy.Nodes = slices.DeleteFunc(policy.Nodes, func(other webca.Node) bool { return other.ID == n.Node })
-		return cmp.Or(err, policy.CheckURL(url, n.Site, false))
+		return checkCertifiable(rd, nodeurl.Claim{URL: url, Site: n.Site}, n.Node)
 	})
 	if err == nil {
 		_, err = c.Commit(ctx, crm.Request{Intent: "node.approve", Ops: []crm.Op{op}})

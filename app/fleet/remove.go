@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/webca"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
@@ -75,7 +76,7 @@ func replicaRemoval(node *crm.Record, version crm.Version, how api.NodeRemoval) 
 	return req
 }
 
-// finishRemoval rotates the keys of a stolen node, and counts the records of a replica.
+// finishRemoval rotates the keys and blocks the URL of a stolen node, and counts the records of a replica.
 func finishRemoval(ctx context.Context, c *app.Call, n discovery.Node, stolen bool) (out api.NodeHoldings, err error) {
 	failed := func(what string, err error) error {
 		cause := app.ErrorOf(err)
@@ -93,9 +94,29 @@ func finishRemoval(ctx context.Context, c *app.Call, n discovery.Node, stolen bo
 	if n.Master {
 		return api.NodeHoldings{Node: n.Node, Site: n.Site, Master: true, Territories: []string{}, Records: map[string]int{}}, nil
 	}
+	if stolen {
+		if err := blockURL(ctx, c, n); err != nil {
+			return out, failed("its URL was not blocked, so run the command again", err)
+		}
+	}
 	out, err = app.Query(ctx, c, func(rd *app.Reader) (api.NodeHoldings, error) { return Holdings(rd, Node{n.Node}) })
 	if err != nil {
 		return out, failed("its data could not be listed", err)
 	}
 	return out, nil
+}
+
+// blockURL keeps the host of a stolen replica from other nodes, because its web certificate cannot be revoked.
+func blockURL(ctx context.Context, c *app.Call, n discovery.Node) error {
+	until := crm.Input{Field: crm.NodeBlockedUntil, Value: crm.InstantValue(c.App.Now().Add(webca.Lifetime))}
+	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, Cells: []crm.Input{until}}
+	err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
+		op.BaseVersion, err = app.CurrentVersion(rd, rd.Schema().EntityByID(crm.EntityNode), n.Record)
+		return err
+	})
+	if err == nil {
+		c.MembershipOperation = true
+		_, err = c.Commit(ctx, crm.Request{Intent: "node.block", Ops: []crm.Op{op}})
+	}
+	return err
 }

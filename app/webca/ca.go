@@ -24,9 +24,9 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// lifetime exceeds that of a node certificate, so that a branch can still show the code with which it enrolls again.
+	// Lifetime is that of a web certificate. It outlasts a node certificate, so that a branch can show its enrollment code.
 	// With backdating, it stays below the 825 days that Apple's systems accept.
-	lifetime   = 2 * auth.NodeCertTTL
+	Lifetime   = 2 * auth.NodeCertTTL
 	backdating = 30 * day // for browsers whose clocks are behind
 	renewAfter = 30 * day
 )
@@ -98,7 +98,7 @@ func (ca CA) Sign(host string, csr []byte, now time.Time) ([]byte, error) {
 	template := &x509.Certificate{
 		Subject:               pkix.Name{Organization: []string{"Tradepost"}},
 		NotBefore:             now.Add(-backdating),
-		NotAfter:              now.Add(lifetime),
+		NotAfter:              now.Add(Lifetime),
 		BasicConstraintsValid: true,
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
@@ -114,7 +114,7 @@ func (ca CA) Sign(host string, csr []byte, now time.Time) ([]byte, error) {
 
 // RenewalDue reports whether a certificate from [CA.Sign] is 30 days old, or was signed under a clock that was ahead.
 func RenewalDue(cert *x509.Certificate, now time.Time) bool {
-	return now.Before(cert.NotBefore) || cert.NotAfter.Sub(now) < lifetime-renewAfter
+	return now.Before(cert.NotBefore) || cert.NotAfter.Sub(now) < Lifetime-renewAfter
 }
 
 // PEM encodes a DER certificate.

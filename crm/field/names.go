@@ -39,6 +39,7 @@ const (
 	BillingAddress       = "billing_address"
 	Birthdate            = "birthdate"
 	BlindCopies          = "blind_copies"
+	BlockedUntil         = "blocked_until"
 	Body                 = "body"
 	Book                 = "book"
 	BouncedAt            = "bounced_at"

@@ -1,6 +1,12 @@
 package nodeurl
 
-import "net/netip"
+import (
+	"iter"
+	"net/netip"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
 
 // A Claim is a node's canonical URL, which may be "".
 type Claim struct {
@@ -20,6 +26,26 @@ func (c Claim) Check(other Claim) error {
 	case c.Master == other.Master && (c.Master || ip.IsPrivate()):
 	default:
 		return invalid("a node at %s already uses %s; choose another host for the URL, or remove that node first", other.Site, host)
+	}
+	return nil
+}
+
+// CheckNotStolen returns an error with code invalid if a thief may have a valid certificate for the host of a canonical
+// URL. nodes are all node records, including those of removed nodes.
+func CheckNotStolen(url string, nodes iter.Seq2[*crm.Record, error], now time.Time) error {
+	host := Host(url)
+	if host == "" || IsLoopbackHost(host) {
+		return nil
+	}
+	for n, err := range nodes {
+		if err != nil {
+			return err
+		}
+		until := n.Value(crm.NodeBlockedUntil)
+		if !until.IsNull() && now.Before(until.Time()) && Host(n.Value(crm.NodeURL).Str()) == host {
+			return invalid("the stolen node %d can pose as %s until %s; choose another name or IP address with --url",
+				n.Value(crm.NodeNumber).Int(), host, until.Time().UTC().Format(time.DateOnly))
+		}
 	}
 	return nil
 }
