@@ -171,12 +171,16 @@ func (s *joinServer) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
 	return plan, err
 }
 
+func (plan joinPlan) claim(url string) nodeurl.Claim {
+	return nodeurl.Claim{URL: url, Site: plan.site, Master: plan.role == auth.RoleMaster}
+}
+
 // checkURL refuses a URL with which the node could pose as another one.
 func (plan joinPlan) checkURL(url string, members *syncserver.Membership) error {
 	if canonical, err := nodeurl.Parse(url); canonical != url {
 		return cmp.Or[error](err, &crm.Error{Code: crm.CodeInvalid, Op: "join", Item: "url", Message: "write the URL as " + canonical})
 	}
-	claim := nodeurl.Claim{URL: url, Site: plan.site, Master: plan.role == auth.RoleMaster}
+	claim := plan.claim(url)
 	for _, n := range members.Nodes {
 		if err := claim.Check(nodeurl.Claim{URL: n.URL, Site: n.Site, Master: n.Role == auth.RoleMaster}); err != nil && n.Active {
 			return err
@@ -284,9 +288,13 @@ func siteTakenError(site string, n crm.NodeID) error {
 }
 
 func (plan joinPlan) buildRequest(tok *crm.Record, version crm.Version, req *syncproto.Join) crm.Request {
+	urlField := crm.NodeURL
+	if plan.claim(req.URL).NeedsApproval(tok.Value(crm.JoinTokenURL).Str()) {
+		urlField = crm.NodeRequestedURL
+	}
 	cells := []crm.Input{
 		{Field: crm.NodeSite, Value: crm.TextValue(plan.site)}, {Field: crm.NodeRole, Value: crm.ChoiceValue(string(plan.role))},
-		{Field: crm.NodeSyncAddr, Value: crm.TextValue(req.Sync)}, {Field: crm.NodeURL, Value: crm.TextValue(req.URL)},
+		{Field: crm.NodeSyncAddr, Value: crm.TextValue(req.Sync)}, {Field: urlField, Value: crm.TextValue(req.URL)},
 		{Field: crm.NodeStatus, Value: crm.ChoiceValue("active")}, {Field: crm.NodeCity, Value: crm.TextValue(req.City)},
 		{Field: crm.NodeRaftAddr, Value: crm.TextValue(req.Raft)},
 	}

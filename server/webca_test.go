@@ -211,3 +211,27 @@ func TestWebCA_InvitationLinksToTheTrustPage(t *testing.T) {
 		}
 	}
 }
+
+func TestWebCA_NameThatIsNotInTheTokenNeedsApproval(t *testing.T) {
+	t.Parallel()
+	for host, needsApproval := range map[string]bool{
+		"sso.example.com": true, "wiki.corp": true, "wiki": true, "192.168.7.2": false, "100.64.0.2": false, "localhost": false,
+	} {
+		t.Run(host, func(t *testing.T) {
+			hq := servertest.NewMaster(t, servertest.WithHTTPS("hq1.example.com"))
+			s, env, before := servertest.Settings(t), servertest.Env(), webRoots(t, hq)
+			servertest.WithHTTPS(host)(&s, &env)
+			id, err := server.Join(t.Context(), s, addNode(t, hq, api.NewNode{Site: "lisbon", City: "Lisbon"}).Token, env)
+			must(t, err)
+			branch := servertest.Start(t, s, servertest.WithEnv(env))
+			branch.Sync(t, hq)
+			if needsApproval {
+				if _, err := browse(branch, before); err == nil || !webRoots(t, hq).Equal(before) {
+					t.Fatal("the CA accepted the name without an approval")
+				}
+				must(t, hq.Client.Nodes().Approve(t.Context(), id.Node, api.NodeApproval{URL: s.URL}))
+			}
+			awaitWebCert(t, branch, webRoots(t, hq), nil)
+		})
+	}
+}

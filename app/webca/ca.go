@@ -44,7 +44,7 @@ func (ca CA) Certificate(p Policy) (*x509.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	domains, networks := slices.Clone(nodeurl.PrivateSuffixes), slices.Clone(privateNetworks)
+	domains, networks := slices.Clone(nodeurl.PrivateSuffixes), slices.Clone(nodeurl.PrivateNetworks)
 	for _, name := range p.ExtraNames() {
 		if ip, err := netip.ParseAddr(name); err == nil {
 			networks = append(networks, netip.PrefixFrom(ip, ip.BitLen()))

@@ -15,13 +15,6 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// privateNetworks are not routed on the internet (RFC 1918, RFC 4193, RFC 6598 and loopback).
-var privateNetworks = []netip.Prefix{
-	netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16"),
-	netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("127.0.0.0/8"),
-	netip.MustParsePrefix("fc00::/7"), netip.MustParsePrefix("::1/128"),
-}
-
 // Host returns the canonical host name or IP address of a valid https URL, and otherwise "".
 func Host(rawURL string) string {
 	if url, err := nodeurl.Parse(rawURL); err == nil && strings.HasPrefix(url, "https:") {
@@ -38,10 +31,8 @@ func isIP(host string) bool {
 }
 
 func isPrivate(host string) bool {
-	if ip, err := netip.ParseAddr(host); err == nil {
-		return slices.ContainsFunc(privateNetworks, func(network netip.Prefix) bool { return network.Contains(ip) })
-	}
-	return slices.ContainsFunc(nodeurl.PrivateSuffixes, func(domain string) bool { return isWithin(host, domain) })
+	return nodeurl.IsPrivateIP(host) ||
+		slices.ContainsFunc(nodeurl.PrivateSuffixes, func(domain string) bool { return isWithin(host, domain) })
 }
 
 func isWithin(host, domain string) bool { return strings.HasSuffix("."+host, "."+domain) }

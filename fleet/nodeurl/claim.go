@@ -30,6 +30,12 @@ func (c Claim) Check(other Claim) error {
 	return nil
 }
 
+// NeedsApproval reports whether an admin must approve the URL of a node whose join token has tokenURL, which may be "".
+// A branch could otherwise get a certificate for the name of any other server. A master has the CA's key anyway.
+func (c Claim) NeedsApproval(tokenURL string) bool {
+	return !c.Master && c.URL != tokenURL && !IsLoopback(c.URL) && !IsPrivateIP(Host(c.URL))
+}
+
 // CheckNotStolen returns an error with code invalid if a thief may have a valid certificate for the host of a canonical
 // URL. nodes are all node records, including those of removed nodes.
 func CheckNotStolen(url string, nodes iter.Seq2[*crm.Record, error], now time.Time) error {

@@ -95,6 +95,19 @@ func IsLoopbackHost(host string) bool {
 	return err == nil && ip.IsLoopback() || isUnder(host, "localhost")
 }
 
+// PrivateNetworks are not routed on the internet (RFC 1918, RFC 4193, RFC 6598 and loopback).
+var PrivateNetworks = []netip.Prefix{
+	netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16"),
+	netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("127.0.0.0/8"),
+	netip.MustParsePrefix("fc00::/7"), netip.MustParsePrefix("::1/128"),
+}
+
+// IsPrivateIP reports whether host is an address in one of the [PrivateNetworks].
+func IsPrivateIP(host string) bool {
+	ip, _ := netip.ParseAddr(host) // no network contains the zero Addr
+	return slices.ContainsFunc(PrivateNetworks, func(network netip.Prefix) bool { return network.Contains(ip) })
+}
+
 // PrivateSuffixes are the domains that public DNS does not delegate: see RFC 6762, appendix G, and RFC 8375.
 var PrivateSuffixes = []string{
 	"internal", "home.arpa", "local", "lan", "corp", "home", "intranet", "private", "localdomain", "localhost",

@@ -132,7 +132,7 @@ func (n *Node) Join(t testing.TB, site string, role auth.Role, options ...Option
 	if s.Relay {
 		role = auth.RoleRelay
 	}
-	token, err := n.Client.Nodes().Add(t.Context(), api.NewNode{Site: site, Role: string(role)})
+	token, err := n.Client.Nodes().Add(t.Context(), api.NewNode{Site: site, Role: string(role), URL: s.URL})
 	Must(t, err)
 	_, err = server.Join(t.Context(), s, token.Token, env)
 	Must(t, err)

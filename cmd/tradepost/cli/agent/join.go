@@ -75,6 +75,11 @@ the other masters can reach each other. If anything fails, fix it and repeat the
 		if err := printIdentity(c, id, s.Dir, ""); err != nil {
 			return err
 		}
+		claim := nodeurl.Claim{URL: s.NodeURL(), Master: id.Role == auth.RoleMaster}
+		if token, err := auth.ParseJoinString(joinToken); err == nil && claim.NeedsApproval(token.URL) {
+			c.Note("The token has no URL, so %s gets no links and no certificate from the cluster until it is approved.", claim.URL)
+			c.Note("On a master, run: sudo tradepost node approve %d", id.Node)
+		}
 		return sf.finish(cmd.Context(), c, s, false)
 	}
 	return cmd
