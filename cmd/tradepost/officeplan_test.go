@@ -86,16 +86,22 @@ func TestOfficePlan_KampalaSavesOffline(t *testing.T) {
 	for name, tc := range map[string]struct {
 		unreliable string
 		replicas   []string
+		imported   bool // Kampala has a territory with a customer, but no site
 	}{
-		"no office has a node": {"yes", []string{"Paris"}}, // a demo cluster needs a branch; this one is not in the list
-		"all have replicas":    {"yes", branches},
-		"unmarked":             {"", branches},
+		"no office has a node": {"yes", []string{"Paris"}, false}, // a demo cluster needs a branch; this one is not in the list
+		"imported first":       {"yes", branches[:2], true},
+		"all have replicas":    {"yes", branches, false},
+		"unmarked":             {"", branches, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			list, plan := writeOfficeList(t, "city,people,unreliable\nLondon,70\nLeeds,6\nNairobi,30\nSingapore,22\nKampala,4,"+tc.unreliable)
 			t.Log(mustRun(t, nil, "plan", list, "--save", plan))
 			c := startLondonCluster(t, tc.replicas)
 			hq := nodeOfMember(c.Masters()[0])
+			if tc.imported {
+				mustRun(t, hq, "territory", "add", "kampala")
+				mustRun(t, hq, "record", "create", "account", "name=Imported", "territory=kampala")
+			}
 			r := tradepost(t, hq, "", "apply", plan, "--yes", "--bake-time", "0s")
 			if t.Log(r.stderr, r.stdout); r.code != cli.ExitOK {
 				t.Fatalf("apply: exit %d", r.code)
@@ -109,6 +115,12 @@ func TestOfficePlan_KampalaSavesOffline(t *testing.T) {
 				t.Errorf("got the masters %+v, want three at the head office", masters)
 			}
 			checkKampala(t, c, hq)
+			if tc.imported {
+				wantContains(t, r.stderr, "gets the existing territory kampala", "empty territory of the same name: singapore.")
+				kampala, err := c.Member("kampala")
+				must(t, err)
+				wantContains(t, mustRun(t, nodeOfMember(kampala), "record", "list", "account"), "Imported")
+			}
 		})
 	}
 }

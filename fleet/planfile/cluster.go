@@ -18,6 +18,8 @@ type Cluster struct {
 	Leader  crm.NodeID        `json:"leader,omitempty"`
 	Nodes   []Node            `json:"nodes"` // sorted by number; excludes removed nodes
 	Offices map[string]Office `json:"sites"` // keyed by the name in the site record
+
+	Territories []string `json:"territories,omitempty"` // all codes, sorted
 }
 
 // A Node is a member of a Cluster.

@@ -22,6 +22,9 @@ type Move struct {
 	// NewOffices are the sites, by name, that get a territory of the same name when the rollout starts. Both are
 	// created if they do not exist.
 	NewOffices map[string]Office `json:"new_sites,omitempty"`
+	// ExistingTerritories are the territories of NewOffices that existed at planning, and may have customers. The
+	// rollout gives a new office no other existing territory as its own.
+	ExistingTerritories []string `json:"existing_territories,omitempty"`
 }
 
 // Outcomes returns what the move's target means for each office.

@@ -177,16 +177,28 @@ func (spec *Spec) addRoutes(m *planfile.Move, problem *placement.Problem, before
 		}
 	}
 	grantTerritories(m, spec.cluster.Offices, servedOffices)
-	if len(m.NewOffices) > 0 {
-		m.Notes = append(m.Notes, fmt.Sprintf("These sites get the territory of the same name, with any customers in it: %s. "+
-			"Both are created if necessary. "+
-			"Assign each office's users to its site, and its existing customers to its territory.",
-			strings.Join(slices.Sorted(maps.Keys(m.NewOffices)), ", ")))
-	}
+	describeNewOffices(m, spec.cluster.Territories)
 	if len(unknownClients) > 0 {
 		m.Notes = append(m.Notes, fmt.Sprintf("The cluster has no site with territories for %s: "+
 			"these clients stay on the masters, regardless of the prediction. "+
 			"Create the sites with `tradepost site add` and plan again.", strings.Join(topology.Union(unknownClients), ", ")))
+	}
+}
+
+// describeNewOffices records which new offices get one of the existing territories, and tells the operator.
+func describeNewOffices(m *planfile.Move, existing []string) {
+	var created []string
+	for _, name := range slices.Sorted(maps.Keys(m.NewOffices)) {
+		if slices.Contains(existing, name) {
+			m.ExistingTerritories = append(m.ExistingTerritories, name)
+			m.Notes = append(m.Notes, fmt.Sprintf("Site %s gets the existing territory %[1]s, with all of its customers.", name))
+		} else {
+			created = append(created, name)
+		}
+	}
+	if len(created) > 0 {
+		m.Notes = append(m.Notes, fmt.Sprintf("These sites get a new, empty territory of the same name: %s. "+
+			"Assign each office's users to its site, and its existing customers to its territory.", strings.Join(created, ", ")))
 	}
 }
 

@@ -119,6 +119,11 @@ func (s *State) changesSince(m *planfile.Move) (out []string) {
 		out = append(out, fmt.Sprintf("the cluster's serial is %d instead of %d", s.Serial, m.Serial))
 	}
 	out = append(out, s.Cluster("", 0).Fleet(m.Hosts).Differences(m.From)...)
+	for _, name := range slices.Sorted(maps.Keys(m.NewOffices)) {
+		if s.territories[name] && !slices.Contains(m.ExistingTerritories, name) {
+			out = append(out, fmt.Sprintf("territory %s now exists, and site %[1]s would get its customers", name))
+		}
+	}
 	for _, r := range m.Routes {
 		if needed := s.fleet.Sites[r.Office].Territories; len(needed) > 0 && !m.To.Covers(r.After, needed) {
 			out = append(out, fmt.Sprintf("%s has territories that %s would lack", r.Office, r.After))

@@ -259,3 +259,16 @@ func TestVerify(t *testing.T) {
 		}
 	}
 }
+
+func TestPlan_GrantsOnlyTheExistingTerritoriesThatItNames(t *testing.T) {
+	s := newFixture(t, "Tokyo", "Singapore")
+	s.territories = map[string]bool{"singapore": true}
+	err := s.checkApplicable(s.Plan, "c", s.Health, nil)
+	if crm.CodeOf(err) != CodeStale || !strings.Contains(err.Error(), "territory singapore now exists") {
+		t.Errorf("got %v, want a stale plan", err)
+	}
+	s.Plan.Move.ExistingTerritories = []string{"singapore"}
+	if err := s.checkApplicable(s.Plan, "c", s.Health, nil); err != nil {
+		t.Error(err)
+	}
+}

@@ -126,6 +126,7 @@ func decompressJSON(v crm.Value, into any) error {
 // records do not contain them.
 func (s *State) Cluster(id string, leader crm.NodeID) planfile.Cluster {
 	c := planfile.Cluster{ID: id, Serial: s.Serial, Leader: leader, Offices: map[string]planfile.Office{}}
+	c.Territories = slices.Sorted(maps.Keys(s.territories))
 	for name, site := range s.fleet.Sites {
 		c.Offices[name] = planfile.Office{City: site.City, Territories: site.Territories, Home: site.Home}
 	}
