@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
@@ -142,6 +143,26 @@ func TestPortalColor_ReachesEveryNode(t *testing.T) {
 		branch.Sync(t, hq)
 		if brand, err := company.ReadBrand(t.Context(), branch.App()); brand.Color != "#1864ab" {
 			t.Errorf("got %+v, %v", brand, err)
+		}
+	})
+}
+
+func TestMailServer_SendsNoLinkToAnUnknownAddress(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, nil)
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPairWithURLs(t)
+		hq.SetMailServer(t, sink.Addr, "crm@example.com")
+		branch.Sync(t, hq)
+		for listen, proxy := range map[string]bool{"0.0.0.0:8400": false, "[::]:8400": false, ":8400": false, "10.0.0.1:8400": true} {
+			s := config.Settings{Listen: config.Addresses{HTTP: listen}, BehindProxy: proxy}
+			a := app.New(app.Config{Node: branch.Backend(), Self: branch.Identity().Node, URL: s.NodeURL, Mail: branch.App().Env().Mail})
+			to := app.Recipient{Email: "rui@example.com"}
+			signIn := outgoing.Notice{Kind: mail.SignIn, To: to, Path: "/portal"}
+			wantRefusal(t, signIn.SendNow(t.Context(), a), mail.CodeUnavailable, "--url")
+			must(t, (outgoing.Notice{Kind: mail.PasswordReset, To: to, Path: "/signin"}).SendNow(t.Context(), a))
+			if text := sink.Next(t).Text; !strings.Contains(text, publicHQ+"/signin") {
+				t.Errorf("%s: got %q, want a link to head office", listen, text)
+			}
 		}
 	})
 }
