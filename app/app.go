@@ -34,6 +34,8 @@ type Config struct {
 	URL func() string
 	// UsesWebCA reports whether only the company's browsers trust this node's certificate. It may be nil.
 	UsesWebCA func() bool
+	// Hosted is true if the node shares its process and its domain with other organizations.
+	Hosted bool
 	// CheckActor returns an error if the actor has lost access by a change that the node has yet to apply. It may be nil.
 	CheckActor func(actor string) error
 	// CheckLease returns an error while the node may not accept edits because its offline lease has expired.
@@ -105,7 +107,7 @@ func (a *App) NewID() crm.RecordID { return crm.NewRecordID(a.cfg.Now(), a.cfg.R
 // Env returns the dependencies that use cases may access directly.
 func (a *App) Env() Env {
 	c := &a.cfg
-	return Env{Self: c.Self, Site: c.Site, Master: c.Master, URL: c.URL, UsesWebCA: c.UsesWebCA,
+	return Env{Self: c.Self, Site: c.Site, Master: c.Master, Hosted: c.Hosted, URL: c.URL, UsesWebCA: c.UsesWebCA,
 		Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit,
 		Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
 		Background: c.Background, TempDir: c.TempDir, Blobs: c.Blobs, MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
@@ -117,6 +119,7 @@ type Env struct {
 	Self      crm.NodeID
 	Site      string
 	Master    bool
+	Hosted    bool
 	URL       func() string     // never nil; links use [URLs]
 	UsesWebCA func() bool       // may be nil
 	Keys      *keyring.Keeper   // never nil

@@ -219,6 +219,7 @@ func (p *nodePlan) checkURL(rd *app.Reader) error {
 func checkCertifiable(rd *app.Reader, claim nodeurl.Claim, node crm.NodeID) error {
 	stolenErr := nodeurl.CheckNotStolen(claim.URL, rd.Scan(rd.Schema().EntityByID(crm.EntityNode)), rd.App.Now())
 	policy, err := webca.ReadPolicy(rd.Reader)
+	policy.Hosted = rd.App.Env().Hosted
 	policy.Nodes = slices.DeleteFunc(policy.Nodes, func(other webca.Node) bool { return other.ID == node })
 	return cmp.Or(err, stolenErr, policy.CheckURL(claim.URL, claim.Site, claim.Master))
 }

@@ -99,10 +99,13 @@ func (p Policy) Authorize(replica auth.Identity, host string) error {
 
 // Check returns an error with code invalid unless the web CA signs the name of n.
 func (p Policy) Check(n Node) error {
-	var reason string
+	reason, domain := "", "crm.internal"
+	organization, isOutside := p.outsideOrganization(n)
 	switch {
 	case p.isTaken(n):
 		reason = "the name of another node"
+	case isOutside:
+		reason, domain = "the name of the host or of another organization", organization
 	case isPrivate(n.Host):
 		return nil
 	case isIP(n.Host) && !n.Master:
@@ -114,8 +117,23 @@ func (p Policy) Check(n Node) error {
 	default:
 		return nil
 	}
-	message := "the cluster's web CA does not sign " + reason + "; use a URL such as https://" + n.Site + ".crm.internal"
+	message := "the cluster's web CA does not sign " + reason + "; use a URL such as https://" + n.Site + "." + domain
 	return &crm.Error{Code: crm.CodeInvalid, Item: n.Host, Message: message}
+}
+
+// outsideOrganization reports whether a hosted branch has a name in the host's domain that is not under the name of its
+// organization, and returns the latter.
+func (p Policy) outsideOrganization(n Node) (organization string, isOutside bool) {
+	if !p.Hosted || n.Master {
+		return "", false
+	}
+	for _, m := range p.Nodes {
+		_, hostDomain, _ := strings.Cut(m.Host, ".")
+		if m.Master && isWithin(n.Host, hostDomain) && !isWithin(n.Host, m.Host) {
+			return m.Host, true
+		}
+	}
+	return "", false
 }
 
 // isTaken reports whether a replica could pose as a master or as an older node.

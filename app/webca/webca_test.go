@@ -97,8 +97,17 @@ func TestPolicy_NewBranch(t *testing.T) {
 }
 
 func TestPolicy_HostedBranchGetsNoNameOfAnotherOrganization(t *testing.T) {
-	p := webca.Policy{Hosted: true, Nodes: []webca.Node{{ID: 1, Master: true, Host: "acme.crm.example.com"}}}
-	if p.Check(webca.Node{Host: "other.crm.example.com"}) == nil || p.Check(webca.Node{Host: "porto.acme.crm.example.com"}) != nil {
-		t.Error("want only names under the organization's own")
+	for _, domain := range []string{"crm.example.com", "crm.internal", "crm"} {
+		p := webca.Policy{Hosted: true, Nodes: []webca.Node{{ID: 1, Master: true, Host: "acme." + domain}}}
+		for prefix, want := range map[string]bool{
+			"porto.acme.": true, "": false, "acme.": false, "other.": false, "porto.other.": false, "notacme.": false,
+		} {
+			if err := p.Check(webca.Node{Host: prefix + domain}); (err == nil) != want {
+				t.Errorf("%s: got %v, want signed: %t", prefix+domain, err, want)
+			}
+		}
+		if err := p.Check(webca.Node{Host: "porto.acme.lan"}); err != nil {
+			t.Errorf("outside %s: %v", domain, err)
+		}
 	}
 }
