@@ -190,7 +190,8 @@ func TestURL_ResetLeadsToTheNodeThatMadeIt(t *testing.T) {
 func TestURL_InvitationGivesASiteManagerNoAccess(t *testing.T) {
 	inStaffedSiteWithURLs(t, func(s *staffedSite) {
 		must(s.T, s.delegate("billing"))
-		_, mia := s.hq.AddUser(s.T, "manager", "lisbon")
+		s.add("mia", api.Fields{"roles": []string{"manager"}})
+		mia := s.signIn(s.hq, "mia", firstStaffPassword)
 		wantInvitation(s.T, s.hq, s.ids["ana"], privateBranch)
 		_, err := mia.Users().Invite(s.Context(), s.ids["ana"], false, false)
 		servertest.WantCode(s.T, err, crm.CodeForbidden)

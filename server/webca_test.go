@@ -215,7 +215,7 @@ func TestWebCA_InvitationLinksToTheTrustPage(t *testing.T) {
 func TestWebCA_NameThatIsNotInTheTokenNeedsApproval(t *testing.T) {
 	t.Parallel()
 	for host, needsApproval := range map[string]bool{
-		"sso.example.com": true, "wiki.corp": true, "wiki": true, "192.168.7.2": false, "100.64.0.2": false, "localhost": false,
+		"sso.example.com": true, "wiki.corp": true, "payroll": true, "192.168.7.2": false, "100.64.0.2": false, "localhost": false,
 	} {
 		t.Run(host, func(t *testing.T) {
 			hq := servertest.NewMaster(t, servertest.WithHTTPS("hq1.example.com"))
