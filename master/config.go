@@ -47,6 +47,7 @@ type Config struct {
 	URL         string // canonical URL at which users reach this master; may be ""
 
 	JoinedRaftAddress string // RaftAddress at the time this master joined; "" if unknown
+	RaftHostDerived   bool   // the host of RaftAddress is only a default: the one that the cluster knows takes precedence
 
 	Volatile  bool           // for tests: keeps the Raft log in memory and skips fsync, so the master cannot restart
 	Protocol  uint16         // highest protocol version to negotiate and activate; default syncproto.MaxVersion; only tests set a higher one

@@ -99,14 +99,39 @@ func (m *Master) open() (err error) {
 			return err
 		}
 	}
-	if m.raftNode, err = raftnode.Open(m.raftNodeConfig()); err != nil {
-		return err
-	}
-	if err := m.raftNode.CheckAddress(m.cfg.JoinedRaftAddress); err != nil {
+	if err := m.openRaft(); err != nil {
 		return err
 	}
 	m.server = syncserver.New(m.sessionConfig())
 	m.leaderHandler.dryRunner, err = fsm.OpenDryRunner(m.raftNode.FSM(), m.cfg.Dir, m.server.MembershipCache(), m.raftNode.Fail)
+	return err
+}
+
+// openRaft starts Raft at the address that the cluster has for this master. With any other, the leader would keep
+// dialing the old address, and the master could never announce the new one.
+func (m *Master) openRaft() (err error) {
+	if m.raftNode, err = raftnode.Open(m.raftNodeConfig()); err != nil {
+		return err
+	}
+	known, err := m.raftNode.KnownAddress(m.cfg.JoinedRaftAddress)
+	if err != nil || known == "" || known == m.cfg.RaftAddress {
+		return err
+	}
+	_, knownPort, _ := net.SplitHostPort(known)
+	if _, port, _ := net.SplitHostPort(m.cfg.RaftAddress); !m.cfg.RaftHostDerived || port != knownPort {
+		message := fmt.Sprintf("the cluster knows this master at %s, not %s; "+
+			"start it with --raft %[1]s (or --advertise-raft %[1]s if it listens on another address). "+
+			"To change the address, run `tradepost node remove %[3]d` and join again with a new data directory",
+			known, m.cfg.RaftAddress, m.node)
+		return &crm.Error{Code: crm.CodeInvalid, Op: "open master", Item: "raft address", Message: message}
+	}
+	m.log.Info("keeping the Raft address that the other masters know; it must still lead to this machine", "address", known)
+	// Raft fixes its own address before it reads its configuration, so it must start again.
+	if err := m.raftNode.Close(); err != nil {
+		return err
+	}
+	m.cfg.RaftAddress = known
+	m.raftNode, err = raftnode.Open(m.raftNodeConfig())
 	return err
 }
 

@@ -37,6 +37,7 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 	}
 	n.master, err = master.Open(master.Config{
 		Business:          rule.Business{SigningKey: revocationKey},
+		RaftHostDerived:   n.settings.RaftHostFromURL(),
 		JoinedRaftAddress: n.id.RaftAddress, OnDemand: n.env.Hosted, GrowBytes: n.env.GrowBytes,
 
 		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.id.Country,

@@ -1,7 +1,9 @@
 package server_test
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -229,5 +232,49 @@ func TestURL_OfAStolenBranchIsBlocked(t *testing.T) {
 			return after(731)
 		})
 		must(t, err)
+	})
+}
+
+// resolvingLocally makes every host name lead to the machine of the test.
+func resolvingLocally(s *config.Settings, env *config.Env) {
+	host, _, _ := net.SplitHostPort(s.Listen.HTTP)
+	local := func(addr string) string {
+		_, port, _ := net.SplitHostPort(addr)
+		return net.JoinHostPort(host, port)
+	}
+	dial, listen := env.Dial, env.Listen
+	env.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, local(addr)) }
+	env.Listen = func(addr string) (net.Listener, error) { return listen(local(addr)) }
+}
+
+// withRaftAtURL sets a URL, from which the Raft address follows.
+func withRaftAtURL(url string) servertest.Option {
+	return func(s *config.Settings, env *config.Env) {
+		_, port, _ := net.SplitHostPort(s.Listen.Raft)
+		s.URL, s.Listen.Raft = url, ":"+port
+		resolvingLocally(s, env)
+	}
+}
+
+func TestURL_OfAMasterChangesWithoutItsRaftAddress(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		first := servertest.InitMaster(t, withRaftAtURL("https://hq1.internal"))
+		second := first.Join(t, "hq", auth.RoleMaster, withRaftAtURL("https://hq2.internal"))
+		servertest.Eventually(t, func() error {
+			if peers, err := first.Master().ListPeers(t.Context()); len(peers) != 2 || peers[1].Suffrage != peers[0].Suffrage {
+				return fmt.Errorf("got %+v, %v, want two voters", peers, err)
+			}
+			return nil
+		})
+		for i, n := range []*servertest.Node{first, second} {
+			url, raft := fmt.Sprintf("https://new%d.internal", i), n.Settings.Advertised().Raft
+			n.Restart(t, servertest.WithURL(url))
+			servertest.Eventually(t, func() error {
+				if nodes, err := first.Client.Nodes().List(t.Context()); err != nil || nodes[i].URL != url || nodes[i].Raft != raft {
+					return fmt.Errorf("got %+v, %v, want %s and %s", nodes, err, url, raft)
+				}
+				return nil
+			})
+		}
 	})
 }

@@ -12,23 +12,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// CheckAddress refuses a Raft address other than the one that the cluster has for this master.
-// The leader would keep dialing the old address, and the master could never announce the new one.
+// KnownAddress returns the Raft address that the cluster has for this master, or "" if it may use any.
 // joinedAddr is the address with which it joined, or "" if that is unknown.
-func (rn *Node) CheckAddress(joinedAddr string) error {
+func (rn *Node) KnownAddress(joinedAddr string) (string, error) {
 	servers, _, err := rn.Servers()
-	if err != nil {
-		return err
-	}
-	addr := knownRaftAddress(servers, NodeOf(rn.cfg.ID), joinedAddr)
-	if addr == "" || addr == rn.cfg.Address {
-		return nil
-	}
-	message := fmt.Sprintf("the cluster knows this master at %s, not %s; "+
-		"start it with --raft %[1]s (or --advertise-raft %[1]s if it listens on another address). "+
-		"To change the address, run `tradepost node remove %[3]s` and join again with a new data directory",
-		addr, rn.cfg.Address, rn.cfg.ID)
-	return &crm.Error{Code: crm.CodeInvalid, Op: "open master", Item: "raft address", Message: message}
+	return knownRaftAddress(servers, NodeOf(rn.cfg.ID), joinedAddr), err
 }
 
 // knownRaftAddress returns the address that a leader dials to reach self. That is joinedAddr until self is in

@@ -74,6 +74,12 @@ func (s *Settings) Advertised() PeerAddresses {
 	}
 }
 
+// RaftHostFromURL reports whether the advertised Raft address has its host from the URL. Raft then listens on all
+// interfaces, so it also works under the host of an earlier URL.
+func (s *Settings) RaftHostFromURL() bool {
+	return s.Advertise.Raft == "" && s.Advertised().Raft != s.Listeners().Raft
+}
+
 // ACME configures the certificates of public names.
 type ACME struct {
 	// directory URL of the ACME server, by default that of Let's Encrypt; using it accepts its terms of service
