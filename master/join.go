@@ -158,7 +158,7 @@ func (s *joinServer) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
 		if plan.nodeRecordID, err = s.newNodeRecordID(members, plan.role, plan.site); err != nil {
 			return err
 		}
-		if err := plan.checkURL(req.URL, members); err != nil {
+		if err := cmp.Or(plan.checkURL(req.URL, members), plan.checkAddresses(req, members)); err != nil {
 			return err
 		}
 		if err := nodeurl.CheckNotStolen(req.URL, tx.Scan(crm.EntityNode), s.now()); err != nil {
@@ -184,6 +184,20 @@ func (plan joinPlan) checkURL(url string, members *syncserver.Membership) error 
 	for _, n := range members.Nodes {
 		if err := claim.Check(nodeurl.Claim{URL: n.URL, Site: n.Site, Master: n.Role == auth.RoleMaster}); err != nil && n.Active {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkAddresses refuses a master at the address of another one, where its peers would never accept it.
+func (plan joinPlan) checkAddresses(req *syncproto.Join, members *syncserver.Membership) error {
+	for _, n := range members.Nodes {
+		switch {
+		case plan.role != auth.RoleMaster || n.Role != auth.RoleMaster || !n.Active:
+		case n.RaftAddr == req.Raft:
+			return nodeurl.AddressTaken(n.Node, req.Raft)
+		case n.SyncAddr == req.Sync:
+			return nodeurl.AddressTaken(n.Node, req.Sync)
 		}
 	}
 	return nil

@@ -63,7 +63,7 @@ func TestAddNode_CreatesABranchAndCanBeRepeated(t *testing.T) {
 		must(t, joinError(t, s, second.Token))
 		branch := servertest.Start(t, s)
 		must(t, joinError(t, s, second.Token))
-		wantRefusal(t, joinError(t, s, first.Token), crm.CodeInvalid, "already contains a node")
+		wantRefusal(t, joinError(t, s, first.Token), crm.CodeInvalid, "rename the directory")
 		wantRefusal(t, joinError(t, servertest.Settings(t), second.Token), master.CodeJoinUsed, "node add")
 		branch.Sync(t, hq)
 		branch.Create(t, "account", api.Fields{"name": "Acme"})
@@ -166,7 +166,7 @@ func TestJoin_MasterIsCheckedBothWays(t *testing.T) {
 			}
 		}
 		blocked.Store("")
-		for _, wrong := range []string{s.Listen.Sync, hq.Settings.Listen.Raft, otherJoiner(t)} {
+		for _, wrong := range []string{s.Listen.Sync, hq.Settings.Listen.Sync, otherJoiner(t)} {
 			s := s
 			s.Advertise.Raft = wrong
 			wantRefusal(t, joinError(t, s, token), reach.CodeUnreachable, wrong+": another program or machine")
@@ -249,5 +249,27 @@ func TestJoinSettings_ChoosesAURL(t *testing.T) {
 		must(t, err)
 		defer l.Close()
 		check(auth.RoleMaster, "", "", "https://192.168.1.7:8443")
+	})
+}
+
+func TestAddNode_RefusesTheAddressOfAFailedMaster(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		const url, advice = "https://hq2.internal", "tradepost node remove 2"
+		hq := servertest.NewMaster(t, resolvingLocally)
+		failed := hq.Join(t, "hq", auth.RoleNonvoter, withRaftAtURL(url))
+		failed.Stop()
+		_, err := hq.Client.Nodes().Add(t.Context(), api.NewNode{Site: "hq", Role: "master", URL: url})
+		wantRefusal(t, err, crm.CodeInvalid, advice)
+
+		token := addNode(t, hq, api.NewNode{Site: "hq", Role: "master"}).Token
+		sameRaft, sameSync := servertest.Settings(t), servertest.Settings(t)
+		sameRaft.Advertise.Raft, sameSync.Listen.Sync = failed.Settings.Advertised().Raft, failed.Settings.Listen.Sync
+		wantRefusal(t, joinError(t, sameRaft, token), crm.CodeInvalid, advice)
+		wantRefusal(t, joinError(t, sameSync, token), crm.CodeInvalid, advice)
+
+		_, err = hq.Client.Nodes().Remove(t.Context(), 2, api.NodeRemoval{})
+		must(t, err)
+		must(t, joinError(t, sameSync, token))
+		addNode(t, hq, api.NewNode{Site: "hq", Role: "master", URL: url})
 	})
 }

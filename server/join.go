@@ -43,6 +43,10 @@ func Join(ctx context.Context, s config.Settings, joinString string, env config.
 	id, err := datadir.ReadIdentity(s.Dir)
 	if err == nil && id.JoinTokenID == parsed.Token.ID {
 		err = errors.Join(datadir.SaveSettings(s), auth.RemoveJoinKeys(s.Dir)) // they may correct why it did not start
+	} else if err == nil {
+		err = datadir.Errorf("join", s.Dir, "the directory already contains a node (%s %d at %s), and this token is for a new one; "+
+			"if that node was removed, stop it, rename the directory and repeat this command, or else pass another --dir; "+
+			"do not delete the directory, which may have the only copy of unsent edits", id.Role, id.Node, id.Site)
 	} else {
 		id, err = joinNewNode(ctx, s, parsed, env)
 	}

@@ -211,6 +211,9 @@ func (p *nodePlan) checkURL(rd *app.Reader) error {
 		if err := p.claim().Check(claimFor(rec.Value(crm.NodeURL).Str(), site, role)); err != nil {
 			return err
 		}
+		if isMachineURL(rec, p.grant.URL) {
+			return nodeurl.AddressTaken(crm.NodeID(rec.Value(crm.NodeNumber).Int()), p.grant.URL)
+		}
 	}
 	return checkCertifiable(rd, p.claim(), 0)
 }
@@ -222,6 +225,17 @@ func checkCertifiable(rd *app.Reader, claim nodeurl.Claim, node crm.NodeID) erro
 	policy.Hosted = rd.App.Env().Hosted
 	policy.Nodes = slices.DeleteFunc(policy.Nodes, func(other webca.Node) bool { return other.ID == node })
 	return cmp.Or(err, stolenErr, policy.CheckURL(claim.URL, claim.Site, claim.Master))
+}
+
+// isMachineURL reports whether url is a master's URL that names its own machine, and not a load balancer.
+func isMachineURL(node *crm.Record, url string) bool {
+	if url == "" || url != node.Value(crm.NodeURL).Str() || node.Value(crm.NodeRole).Str() != string(auth.RoleMaster) {
+		return false
+	}
+	return slices.ContainsFunc([]crm.FieldID{crm.NodeRaftAddr, crm.NodeSyncAddr}, func(f crm.FieldID) bool {
+		host, _, _ := net.SplitHostPort(node.Value(f).Str())
+		return host == nodeurl.Host(url)
+	})
 }
 
 func (p *nodePlan) claim() nodeurl.Claim {

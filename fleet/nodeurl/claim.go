@@ -55,3 +55,9 @@ func CheckNotStolen(url string, nodes iter.Seq2[*crm.Record, error], now time.Ti
 	}
 	return nil
 }
+
+// AddressTaken returns the error, with code invalid, for a new master that would have the address of master n.
+func AddressTaken(n crm.NodeID, addr string) error {
+	return invalid("master %d already has the address %s; to replace it, first run `tradepost node remove %[1]d`; "+
+		"otherwise give the new master its own address", n, addr)
+}
