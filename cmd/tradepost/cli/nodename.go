@@ -55,9 +55,21 @@ func findNode(nodes []api.Node, name string) (crm.NodeID, error) {
 	}
 	var choices []string
 	for _, n := range matches {
-		choices = append(choices, fmt.Sprintf("%d (%s at %s)", n.Node, n.Role, n.Site))
+		choices = append(choices, DescribeNode(n))
 	}
 	return 0, UsageError(name, "the name is ambiguous; use one of these numbers: %s", strings.Join(choices, ", "))
+}
+
+// DescribeNode returns a node's number, with the details that tell it from others of the same name.
+func DescribeNode(n api.Node) string {
+	state := string(n.Health.State)
+	if isRemoved(n) {
+		state = n.Status
+	} else if n.Reachability == api.Unreachable {
+		state = string(n.Reachability)
+	}
+	details := slices.DeleteFunc([]string{n.Role + " at " + n.Site, n.URL, state}, func(s string) bool { return s == "" })
+	return fmt.Sprintf("%d (%s)", n.Node, strings.Join(details, ", "))
 }
 
 func isRemoved(n api.Node) bool { return n.Status == "removed" }

@@ -21,7 +21,9 @@ func TestFindNode(t *testing.T) {
 			t.Errorf("%s: node %d, %v; want node %d", name, got, err, want)
 		}
 	}
-	for name, want := range map[string]string{"hq": "1 (master at hq), 2 (master at hq)", "faro": "no node has", "": "no node has"} {
+	nodes[0].Health.State, nodes[1].URL, nodes[1].Reachability = "healthy", "https://10.0.0.2", api.Unreachable
+	const masters = "1 (master at hq, healthy), 2 (master at hq, https://10.0.0.2, unreachable)"
+	for name, want := range map[string]string{"hq": masters, "faro": "no node has", "": "no node has"} {
 		if _, err := findNode(nodes, name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: error %v, want %q", name, err, want)
 		}

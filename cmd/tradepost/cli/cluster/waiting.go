@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -71,12 +72,12 @@ func findWaitingNode(ctx context.Context, cl *client.Client, arg string) (id str
 	var choices []string
 	for _, t := range waiting {
 		if arg == t.ID || arg == t.URL || cli.HasName(api.Node{Site: t.Site, NodeServices: api.NodeServices{URL: t.URL}}, arg) {
-			id, choices = t.ID, append(choices, fmt.Sprintf("%s (waiting %s)", t.ID, t.Role))
+			id, choices = t.ID, append(choices, fmt.Sprintf("%s (waiting %s at %s)", t.ID, t.Role, cmp.Or(t.URL, t.Site)))
 		}
 	}
 	for _, n := range nodes {
 		if n.Status != "removed" && cli.HasName(n, arg) {
-			choices = append(choices, fmt.Sprintf("%d (%s at %s)", n.Node, n.Role, n.Site))
+			choices = append(choices, cli.DescribeNode(n))
 		}
 	}
 	if id != "" && len(choices) > 1 {
