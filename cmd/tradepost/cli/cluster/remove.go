@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 )
 
@@ -86,6 +87,8 @@ func confirmRemoval(c *cli.Env, n api.Node, how api.NodeRemoval) error {
 	default:
 		c.Note("%s", replicaRemovalEffects)
 		if !how.NeedsDrain() && !n.Drain.Done() {
+			c.Note("Warning: %s may have edits and files that the masters lack. Keep its disk and its second copy. "+
+				"You can recover them with `tradepost backup import`; do that before you remove the site.", n.Site)
 			action += ", without its unsent edits"
 		}
 	}
@@ -93,18 +96,40 @@ func confirmRemoval(c *cli.Env, n api.Node, how api.NodeRemoval) error {
 }
 
 // drainForRemoval drains a connected replica. The masters decide whether any other node can be removed.
+// If the replica does not finish, it cancels the drain that it requested, so that the branch can keep working.
 func drainForRemoval(ctx context.Context, c *cli.Env, cl *client.Client, n api.Node, deadline time.Duration) (err error) {
 	if n.Role == "master" || n.Status == "removed" || n.Reachability != api.Reachable {
 		return nil
 	}
-	if !n.Drain.Issued() {
+	wasDraining := n.Drain.Issued()
+	if !wasDraining {
 		c.Note("Waiting until the masters have all edits and files of %s.", n.Site)
 		if n.NodeServices, err = cl.Nodes().Drain(ctx, n.Node, true); err != nil {
 			return err
 		}
 	}
-	_, err = awaitCommand(ctx, c, cl, n, deadline, func(n api.Node) discovery.Command { return n.Drain })
-	return err
+	whileConnected, stop := context.WithCancel(ctx)
+	defer stop()
+	_, err = awaitCommand(whileConnected, c, cl, n, deadline, func(n api.Node) discovery.Command {
+		if n.Reachability == api.Unreachable {
+			stop()
+		}
+		return n.Drain
+	})
+	if crm.CodeOf(err) != cli.CodeCommandPending {
+		return err
+	}
+	message := "the node was not removed, because it has not confirmed that the masters have all of its edits and files; " +
+		"repeat the command when it is connected, with a longer --deadline on a slow link, " +
+		"or import its second copy with `tradepost backup import` and pass --force"
+	if !wasDraining {
+		ctx, cancel := cli.WithTimeout(context.WithoutCancel(ctx), c) // also after Ctrl-C
+		defer cancel()
+		if _, err := cl.Nodes().Resume(ctx, n.Node); err != nil {
+			message += fmt.Sprintf("; its drain could not be canceled (%v), so run `tradepost node resume %d`", err, n.Node)
+		}
+	}
+	return &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprintf("node %d", n.Node), Message: message}
 }
 
 func writeRemoval(w io.Writer, held api.NodeHoldings, stolen bool) {

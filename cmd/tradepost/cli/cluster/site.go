@@ -149,6 +149,9 @@ Territories and their records are kept, and orders keep the site's name. Run thi
 command against a master.`,
 		Example: `  tradepost site remove lisbon`,
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+			if err := warnOfUnsentWork(ctx, c, cl, args[0]); err != nil {
+				return err
+			}
 			if err := c.Confirm("remove site " + args[0]); err != nil {
 				return err
 			}
@@ -162,6 +165,18 @@ command against a master.`,
 			return cli.PrintDone(c, "removed site", args[0])
 		}),
 	}
+}
+
+// warnOfUnsentWork names the site's replicas that were removed without a drain.
+func warnOfUnsentWork(ctx context.Context, c *cli.Env, cl *client.Client, site string) error {
+	nodes, err := cl.Nodes().List(ctx)
+	for _, n := range nodes {
+		if strings.EqualFold(n.Site, site) && n.Role == "replica" && n.Status == "removed" && !n.Drain.Done() {
+			c.Note("Warning: node %d was removed without a drain, so it may have had unsent work. "+
+				"`tradepost backup import` can recover that from its second copy only while the site exists.", n.Node)
+		}
+	}
+	return err
 }
 
 // parseHours converts a duration such as 12h or 45d to hours.
