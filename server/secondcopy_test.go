@@ -203,6 +203,33 @@ func TestSecondCopy_RemovedNodeAtAFollower(t *testing.T) {
 	})
 }
 
+func TestSecondCopy_OfARemovedSiteWaitsForItsTerritories(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		d.branch.Create(d, "account", api.Fields{"name": "Unsent"})
+		servertest.PassTime(time.Second)
+		d.branch.Stop()
+		must(d, d.hq.Master().RemoveNode(d.Context(), "admin", d.branch.Identity().Node))
+		wantAdvice := func() {
+			_, err := d.tryImport(d.disk, time.Now())
+			wantRefusal(d.T, err, crm.CodeNotFound, "tradepost site add lisbon --territories iberia")
+		}
+		addAgain := func(territories ...string) {
+			_, err := d.hq.Client.Sites().Remove(d.Context(), "lisbon", 0)
+			must(d, err)
+			wantAdvice()
+			_, err = d.hq.Client.Sites().Add(d.Context(), api.NewSite{Name: "lisbon", Territories: territories}, 0)
+			must(d, err)
+		}
+		addAgain()
+		wantAdvice()
+		addAgain("iberia")
+		if r, err := d.tryImport(d.disk, time.Now()); err != nil || r.NeedReview != 0 {
+			d.Fatalf("got %+v, %v", r, err)
+		}
+		d.hq.WantCount(d, "account", `name == "Unsent" && territory == "iberia"`, 1)
+	})
+}
+
 func TestSecondCopy_AfterRestoreAndExpiry(t *testing.T) {
 	runCopyDrill(t, func(d *copyDrill) {
 		snapshot := d.hq.SaveSnapshot(d)

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -109,6 +111,9 @@ func (run *importRun) describeNode(rd *store.Reader) error {
 	if node.Value(crm.NodeStatus).Str() != "removed" {
 		return nil
 	}
+	if err := checkSite(rd, run.report.Site); err != nil {
+		return err
+	}
 	run.report.RemovedAt, run.report.Preview = node.Cell(crm.NodeStatus).Stamp.HLC.Time().UTC(), run.until.IsZero()
 	for erasure, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityErasure)) {
 		if err != nil {
@@ -118,6 +123,45 @@ func (run *importRun) describeNode(rd *store.Reader) error {
 		run.report.MissedErasures = run.report.MissedErasures || isFinal && crm.ErasureUnacknowledged(erasure, node)
 	}
 	return nil
+}
+
+// checkSite refuses a site that was removed, or added again without territories. The masters would reject its edits,
+// and could not tell the territory of its new records.
+func checkSite(rd *store.Reader, name string) error {
+	site, err := crm.SiteByName(rd, name)
+	if err != nil || site != nil && len(site.Value(crm.SiteTerritories).Set()) > 0 {
+		return err
+	}
+	former, err := formerSite(rd, name)
+	if err != nil || site != nil && former == nil {
+		return err
+	}
+	fix := "tradepost site add " + name
+	if former != nil {
+		fix += " --territories " + strings.Join(former.Value(crm.SiteTerritories).Set(), ",")
+		if home := former.Value(crm.SiteHome).Str(); home != "" {
+			fix += " --default-territory " + home
+		}
+	}
+	if site != nil {
+		fix = "tradepost site remove " + name + " && " + fix
+	}
+	const format = "the copy is from the site %s, which was removed; add it again with its territories (`%s`), and repeat the import"
+	return &crm.Error{Code: crm.CodeNotFound, Message: fmt.Sprintf(format, name, fix)}
+}
+
+// formerSite returns the last removed site of that name that had territories, or nil.
+func formerSite(rd *store.Reader, name string) (last *crm.Record, _ error) {
+	for site, err := range rd.Tombstones(rd.Schema().EntityByID(crm.EntitySite)) {
+		if err != nil {
+			return nil, err
+		}
+		matches := site.Value(crm.SiteName).Str() == name && len(site.Value(crm.SiteTerritories).Set()) > 0
+		if matches && (last == nil || site.Stamp.Rev > last.Stamp.Rev) {
+			last = site
+		}
+	}
+	return last, nil
 }
 
 func (run *importRun) importContent(ctx context.Context, o *opener) error {
