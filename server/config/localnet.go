@@ -11,8 +11,13 @@ import (
 // lookupHostsFile does not use the resolver, whose DNS queries could take long on a broken link.
 func lookupHostsFile(name string) net.IP {
 	text, _ := os.ReadFile("/etc/hosts") // not every system has one
+	return findHost(string(text), name)
+}
+
+// findHost returns the first address that the text of a hosts file has for name, or nil.
+func findHost(text, name string) net.IP {
 	isName := func(field string) bool { return strings.EqualFold(field, name) }
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
 		if fields := strings.Fields(line); len(fields) > 1 && slices.ContainsFunc(fields[1:], isName) {
 			return net.ParseIP(fields[0])
