@@ -273,3 +273,26 @@ func TestAddNode_RefusesTheAddressOfAFailedMaster(t *testing.T) {
 		addNode(t, hq, api.NewNode{Site: "hq", Role: "master", URL: url})
 	})
 }
+
+func TestNode_IsInTheCityOfItsSite(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq := servertest.NewMaster(t)
+		addNode(t, hq, api.NewNode{Site: "branch", City: "Gulu"})
+		branch := hq.Join(t, "branch", auth.RoleReplica)
+		branch.Sync(t, hq)
+		if s, err := branch.Status(t.Context()); s.City != "Gulu" {
+			t.Errorf("got the city %q, %v", s.City, err)
+		}
+		for place, want := range map[[2]string]string{
+			{"Gulu", "UG"}: "3 32", {"Frankfurt", "DE"}: "50 9", {"London", "CA"}: "43 -81", {"Koeln", "FR"}: "51 7", {"Xqzzyqx", "DE"}: "0 0",
+		} {
+			change := api.SiteSettings{City: &place[0], Country: &place[1]}
+			must(t, hq.Client.Do(t.Context(), "PATCH", "/api/v1/sites/branch", change, nil))
+			nodes, err := hq.Client.Nodes().List(t.Context())
+			must(t, err)
+			if got := fmt.Sprintf("%.0f %.0f", nodes[1].Latitude, nodes[1].Longitude); got != want {
+				t.Errorf("%s is at %s, want %s", place, got, want)
+			}
+		}
+	})
+}

@@ -34,6 +34,9 @@ func (n *Node) openMonitor() {
 func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	s := api.Status{Role: string(n.id.Role), Node: n.id.Node, Site: n.id.Site, City: n.settings.City, Cluster: n.id.Cluster, Version: n.env.Version}
 	s.Time = n.env.Now().UTC()
+	if s.City == "" {
+		s.City = siteCity(ctx, n.backend(), s.Site)
+	}
 	if n.master != nil {
 		fillMasterStatus(&s, n.master.Status())
 		s.NoRecoveryKey = n.keys.Ring().RecoveryKey().Public == ""
@@ -79,6 +82,18 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 		s.LagSeconds = max(0, n.env.Now().Sub(s.AsOf).Seconds())
 	}
 	return s, nil
+}
+
+// siteCity returns "" if the site cannot be read, because missing or unreadable data must not hide the status.
+func siteCity(ctx context.Context, node app.Node, name string) (city string) {
+	_, _ = node.Read(ctx, app.Local, func(rd *store.Reader) error {
+		site, err := crm.SiteByName(rd, name)
+		if site != nil {
+			city = site.Value(crm.SiteCity).Str()
+		}
+		return err
+	})
+	return city
 }
 
 func fillMasterStatus(s *api.Status, m master.Status) {

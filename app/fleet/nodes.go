@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/nodeclock"
@@ -76,10 +77,8 @@ func (s Service) Nodes(ctx context.Context, c *app.Call, _ app.None) (out api.It
 			}
 			rd.DiscloseRefs(rec.Ref())
 			n := toAPINode(rec, members, c.App.Now())
-			if site, err := crm.SiteByName(rd.Unscoped(), n.Site); err != nil {
+			if err := locate(rd, &n); err != nil {
 				return err
-			} else if site != nil {
-				n.City = cmp.Or(n.City, site.Value(crm.SiteCity).Str())
 			}
 			n.Self = n.Node == c.App.Env().Self && n.Node != 0
 			if c.App.Env().Master {
@@ -99,6 +98,20 @@ func (s Service) Nodes(ctx context.Context, c *app.Call, _ app.None) (out api.It
 	c.RecordsScanned += len(out.Items)
 	slices.SortFunc(out.Items, func(a, b api.Node) int { return cmp.Compare(a.Node, b.Node) })
 	return out, err
+}
+
+// locate sets a node's coordinates, and gives it the city of its site unless it has its own.
+func locate(rd *app.Reader, n *api.Node) error {
+	var country string
+	site, err := crm.SiteByName(rd.Unscoped(), n.Site)
+	if site != nil && n.City == "" {
+		n.City, country = site.Value(crm.SiteCity).Str(), site.Value(crm.SiteCountry).Str()
+	}
+	if n.City != "" { // the first lookup loads the atlas
+		city := atlas.Locate(n.City, country)
+		n.Latitude, n.Longitude = city.Lat, city.Lon
+	}
+	return err
 }
 
 func toAPINode(rec *crm.Record, members []Member, now time.Time) api.Node {

@@ -23,6 +23,9 @@ type Node struct {
 	RTTMillis float64    `json:"rtt_ms,omitempty"`                               // from the responding node; omitted if not measured
 	Since     *time.Time `json:"since,omitempty"`                                // when State last changed, by the responding node's clock
 
+	Latitude  float64 `json:"latitude,omitempty"` // of the city, in degrees; both are omitted if it is unknown
+	Longitude float64 `json:"longitude,omitempty"`
+
 	NodeServices
 
 	Reachability      Reachability `json:"reachability" enum:"reachable,unreachable,unknown"`

@@ -38,6 +38,17 @@ func Find(name, country string) (c City, namesakes []City, err error) {
 	return City{}, nil, fmt.Errorf("%s: use its English name, or the nearest city of 15,000 people or more", problem)
 }
 
+// Locate is like [Find] for a stored name, but only prefers country. It returns the zero City instead of an error.
+func Locate(name, country string) City {
+	all := Named(name)
+	for _, matches := range [][]City{inCountry(all, country), all} {
+		if isDecided(matches) {
+			return matches[0]
+		}
+	}
+	return City{}
+}
+
 // Explain says in a sentence which city [Find] took for name. It returns "" if there were no namesakes and
 // name is the city's own.
 func Explain(name string, c City, namesakes []City) string {

@@ -48,6 +48,9 @@ type SitePlan struct {
 	Next              []string `json:"next"`
 	Rent              float64  `json:"rent"`   // including the prices of its roles
 	RequestsPerSecond float64  `json:"serves"` // requests per second
+
+	Latitude  float64 `json:"latitude,omitempty"` // of the city, in degrees; both are omitted if it is unknown
+	Longitude float64 `json:"longitude,omitempty"`
 }
 
 // A Change is a value before and after the plan. Before is null if there is no fleet yet or some clients

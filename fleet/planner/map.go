@@ -57,7 +57,7 @@ func (spec *Spec) Map(p *planfile.Plan, m *wan.Matrix) string {
 	add := func(name string, symbol rune) {
 		s, _ := m.Find(name)
 		if s.Lat == 0 && s.Lon == 0 { // a round-trip file has no coordinates
-			city, _, _ := atlas.Find(name, "")
+			city := atlas.Locate(name, "")
 			s.Lat, s.Lon = city.Lat, city.Lon
 		}
 		if s.Lat != 0 || s.Lon != 0 {

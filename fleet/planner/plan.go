@@ -1,12 +1,14 @@
 package planner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
@@ -114,6 +116,8 @@ func (spec *Spec) currentLayout() [][]bool {
 func (spec *Spec) sitePlan(plan *placement.Plan, site int) planfile.SitePlan {
 	s := spec.Sites[site]
 	out := planfile.SitePlan{Name: s.Name, City: s.City, Now: s.Now, Next: []string{}, Rent: s.Rent}
+	city := atlas.Locate(cmp.Or(s.City, s.Name), "")
+	out.Latitude, out.Longitude = city.Lat, city.Lon
 	for r, role := range spec.Roles {
 		if plan.Roles[site][r] {
 			out.Next = append(out.Next, role.Name)

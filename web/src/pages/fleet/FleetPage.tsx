@@ -11,7 +11,6 @@ import { numberLocale } from "../../ui/format";
 import { lazy } from "../../ui/lazy";
 import { PageHeader } from "../../ui/Panel";
 import { formatRelativeTime } from "../../ui/relativeTime";
-import { locateCity } from "./cities";
 import { NodeDetails, TrafficByDay } from "./Details";
 import css from "./fleet.module.css";
 import { formatAge, healthOf, isOffline } from "./health";
@@ -43,7 +42,7 @@ export function FleetPage() {
   const currentNode = nodes.find((n) => n.self);
   const severityRank = (n: FleetNode) => severityOrder.indexOf(healthOf(n, currentNode).color);
   const sorted = [...nodes].sort((a, b) => severityRank(a) - severityRank(b) || a.node - b.node);
-  const nodesNotOnMap = nodes.filter((n) => !locateCity(n.city));
+  const nodesNotOnMap = nodes.filter((n) => !n.latitude && !n.longitude);
   const toggleSelected = (node: number) => setSelected(selected === node ? undefined : node);
   return (
     <Stack className={css.page}>

@@ -2,8 +2,8 @@ import { i18n } from "@lingui/core";
 import { ActionIcon, Box, Group } from "@mantine/core";
 import { useState } from "react";
 import type { FleetNode } from "../../api/fleet";
-import type { Point } from "./cities";
 import { healthOf, isOffline, upstreamOf } from "./health";
+import type { Point } from "./spread";
 import { coastlines, height, type PlacedMarker, placeMarkers, width } from "./world";
 
 const markerRadius = 9; // marker radius at zoom 1

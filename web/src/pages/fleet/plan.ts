@@ -13,17 +13,19 @@ export type Phase = keyof MetricChange;
 // the site has no node in that phase.
 export interface SiteRoles extends Record<Phase, string[]> {
   name: string;
-  city: string;
+  latitude?: number;
+  longitude?: number;
 }
 
 export function siteRolesOf(plan: Plan): SiteRoles[] {
   const hasStep = (action: string, site: string) => plan.steps?.some((s) => s.action === action && s.site === site);
-  return (plan.sites ?? []).map(({ name, city = name, now, next }) => {
+  return (plan.sites ?? []).map(({ name, latitude, longitude, now, next }) => {
     const isMasterAfter = plan.masters?.includes(name);
     const isMasterBefore = isMasterAfter ? !hasStep("promote", name) : hasStep("demote", name);
     return {
       name,
-      city,
+      latitude,
+      longitude,
       before: [...(isMasterBefore ? ["master"] : []), ...(now ?? [])],
       after: [...(isMasterAfter ? ["master"] : []), ...(next ?? [])],
     };
@@ -36,7 +38,7 @@ export function parsePlan(text: string): Plan | undefined {
     const plan: Plan = JSON.parse(text);
     if (!plan.roles || !plan.sites) return undefined;
     const metrics = [plan.cost, ...plan.roles.flatMap((r) => [r.mean_ms, r.p95_ms, r.within])];
-    const hasNames = siteRolesOf(plan).every((s) => typeof s.name === "string" && typeof s.city === "string");
+    const hasNames = siteRolesOf(plan).every((s) => typeof s.name === "string");
     const hasOffices = plan.offices?.every((o) => typeof o.city === "string" && Array.isArray(o.holds ?? []));
     return plan.format_version > 0 &&
       hasOffices &&

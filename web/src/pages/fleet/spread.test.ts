@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
-import type { Point } from "./cities";
-import { spreadApart } from "./spread";
+import { type Point, spreadApart } from "./spread";
 
 test("separates nearby points and leaves distant ones in place", () => {
   const points: Point[] = [

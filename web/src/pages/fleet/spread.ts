@@ -1,4 +1,4 @@
-import type { Point } from "./cities";
+export type Point = [x: number, y: number];
 
 // spreadApart moves points just far enough that no two are closer than minDistance.
 export function spreadApart(points: Point[], minDistance: number): Point[] {

@@ -1,8 +1,7 @@
 import { geoNaturalEarth1, geoPath } from "d3-geo";
 import { feature } from "topojson-client";
 import type { GeometryCollection, Topology } from "topojson-specification";
-import { locateCity, type Point } from "./cities";
-import { spreadApart } from "./spread";
+import { type Point, spreadApart } from "./spread";
 
 // Load the coastlines as a separate chunk, because few pages need them.
 const { default: atlas } = await import("world-atlas/land-110m.json");
@@ -13,6 +12,11 @@ export const [width, height] = [960, 395]; // the height crops Antarctica
 const projection = geoNaturalEarth1().fitSize([width, 460], land);
 export const coastlines = geoPath(projection)(land) ?? "";
 
+interface Coordinates {
+  latitude?: number;
+  longitude?: number;
+}
+
 export interface PlacedMarker<T> {
   node: T;
   city: Point; // position of the city, in map coordinates
@@ -20,10 +24,10 @@ export interface PlacedMarker<T> {
 }
 
 // placeMarkers positions the nodes whose city is known, keeping markers at least minDistance apart.
-export function placeMarkers<T extends { city?: string }>(nodes: T[], minDistance: number): PlacedMarker<T>[] {
+export function placeMarkers<T extends Coordinates>(nodes: T[], minDistance: number): PlacedMarker<T>[] {
   const located = nodes.flatMap((node) => {
-    const city = locateCity(node.city);
-    const position = city && projection(city);
+    const { longitude = 0, latitude = 0 } = node;
+    const position = (longitude || latitude) && projection([longitude, latitude]);
     return position ? [{ node, city: position as Point }] : [];
   });
   const position = spreadApart(
