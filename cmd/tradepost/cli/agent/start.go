@@ -14,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/dirowner"
@@ -46,6 +47,11 @@ func (sf *startFlags) prepare(c *cli.Env, cmd *cobra.Command) (s config.Settings
 	dir, err := c.ExplicitDir(sf.config, sf.values.Dir)
 	if err != nil {
 		return s, err
+	}
+	if sf.values.City != "" {
+		if _, _, err := atlas.Find(sf.values.City, ""); err != nil {
+			return s, cli.UsageError("--city", "%v", err)
+		}
 	}
 	if sf.start {
 		c.CatchHangup()

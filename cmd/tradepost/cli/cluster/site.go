@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
 )
 
 func siteCommand(c *cli.Env) *cobra.Command {
@@ -50,7 +51,7 @@ func siteAdd(c *cli.Env) *cobra.Command {
 // flags were passed.
 func settingsFlags(c *cli.Env, cmd *cobra.Command) func() api.SiteSettings {
 	f := cmd.Flags()
-	f.String("city", "", "city of the site")
+	city := f.String("city", "", "city of the site")
 	f.String("country", "", "country name or code, used for phone numbers that have no country code")
 	f.String("language", "", "code of the language by which the site sorts lists, such as sv")
 	f.String("time-zone", "", "time zone for users who have none, such as Europe/Lisbon")
@@ -71,6 +72,11 @@ func settingsFlags(c *cli.Env, cmd *cobra.Command) func() api.SiteSettings {
 		return new(f.Lookup(name).Value.String())
 	}
 	return func() api.SiteSettings {
+		if *city != "" { // not an error, because a file of round-trip times can name any location
+			if _, _, err := atlas.Find(*city, ""); err != nil {
+				c.Note("Warning: the map may not show this site: %v.", err)
+			}
+		}
 		return api.SiteSettings{City: passed("city"), Country: passed("country"), Language: passed("language"),
 			TimeZone: passed("time-zone"), HomeTerritory: passed("default-territory"),
 			FileCacheMB: passedInt("file-cache-mb", cacheMB), FileRateKbps: passedInt("file-rate-kbps", rateKbps)}
