@@ -27,6 +27,7 @@ const (
 type healthMonitor struct {
 	node    *Node
 	disk    *monitor.Disk
+	proxy   monitor.Proxy
 	latency monitor.LatencyWindow
 
 	// Only at a replica:
@@ -131,7 +132,7 @@ func (m *healthMonitor) unavailable(ctx context.Context, fleet discovery.Fleet, 
 	lacksRole := slices.ContainsFunc(discovery.Roles, func(r discovery.Role) bool { return !self.LocalView().Serves(r) })
 	switch isCurrent := !m.cachedLiveness(livenessRefreshAge).At.IsZero(); {
 	case isCurrent:
-	case site != self.Site || lacksRole || own.State == api.Unavailable:
+	case site != self.Site || lacksRole || health.ClientBlocker(own) != nil:
 		m.refresh(ctx)
 	default:
 		select {
@@ -140,10 +141,10 @@ func (m *healthMonitor) unavailable(ctx context.Context, fleet discovery.Fleet, 
 		}
 	}
 	reason := func(h api.Health) string {
-		if h.State != api.Unavailable {
-			return ""
+		if p := health.ClientBlocker(h); p != nil {
+			return string(p.Code)
 		}
-		return string(h.Problems[0].Code)
+		return ""
 	}
 	out := map[crm.NodeID]string{m.node.id.Node: reason(own)}
 	for id, p := range m.peers(fleet, m.cachedLiveness(livenessMaxAge)) {

@@ -162,6 +162,8 @@ func openInheriting(s config.Settings, env config.Env, from inherited) (*Node, e
 	}
 
 	n.health.node, n.health.disk = n, monitor.NewDisk(s.Dir, env.ProbeDisk)
+	n.health.proxy.URL, n.health.proxy.Dial = s.ReverseProxyURL(), env.DialOwnURL
+	n.problems.add(n.health.proxy.Problem)
 	n.health.wanted = make(chan struct{}, 1)
 	n.fleetSync.refreshes = make(chan chan struct{})
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
@@ -426,7 +428,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 		loops = append(loops, n.httpLoop.run, n.loadAccessHistory, n.fleetSync.Run, n.prober.Run)
 	}
 	if n.http != nil && !n.env.Hosted {
-		loops = append(loops, n.listener.Run, webCerts{n}.Run)
+		loops = append(loops, n.listener.Run, webCerts{n}.Run, n.health.proxy.Run)
 	}
 	return loops
 }

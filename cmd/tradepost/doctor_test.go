@@ -44,6 +44,18 @@ func TestDoctor_UnreadableKey(t *testing.T) {
 	}
 }
 
+func TestDoctor_ReverseProxy(t *testing.T) {
+	t.Parallel()
+	proxy := httptest.NewServer(nil)
+	defer proxy.Close()
+	for addr, want := range map[string]preflight.Severity{proxy.Listener.Addr().String(): preflight.Good, "127.0.0.1:1": preflight.Warning} {
+		findings := runChecks(t, "listen: {http: '127.0.0.1:0', sync: '127.0.0.1:0', raft: '127.0.0.1:0'}\nbehind_proxy: true\nurl: https://"+addr)
+		if severityOf(findings, "reverse proxy") != want {
+			t.Errorf("got findings %+v, want the proxy check to be %s", findings, want)
+		}
+	}
+}
+
 // The packaged config suggests this setup: listening on all interfaces, with a certificate for a host
 // name.
 func TestDoctor_ReachesANodeWithACertificate(t *testing.T) {

@@ -30,6 +30,9 @@ type Env struct {
 	LookupHostsFile func(name string) net.IP // the name's address in /etc/hosts, or nil
 	LANAddress      func() (net.IP, error)   // the machine's private IPv4 address
 
+	// DialOwnURL connects to the server's own reverse proxy. If it is nil, the proxy is not monitored.
+	DialOwnURL func(ctx context.Context, addr string) (net.Conn, error)
+
 	// Monotonic measures elapsed time, to detect a jump of Now. If it is nil, advancing Now lets time pass,
 	// and NTP is not consulted.
 	Monotonic func() time.Time

@@ -111,6 +111,14 @@ func (s *Settings) TLSSource() TLSSource {
 	return TLSClusterCA
 }
 
+// ReverseProxyURL returns the canonical URL if a reverse proxy serves it, and otherwise "".
+func (s *Settings) ReverseProxyURL() string {
+	if url := s.canonicalURL(); s.BehindProxy || s.listensOnLoopback() && !nodeurl.IsLoopback(url) {
+		return url
+	}
+	return ""
+}
+
 func (s *Settings) listensOnLoopback() bool {
 	host, _, _ := net.SplitHostPort(s.Listeners().HTTP)
 	return host == "localhost" || net.ParseIP(host).IsLoopback()

@@ -22,6 +22,7 @@ const (
 	CodeDiskFailed       crm.Code = "disk_failed"
 	CodeOffline          crm.Code = "offline"
 	CodeUnreachable      crm.Code = "unreachable"
+	CodeProxyDown        crm.Code = "proxy_down"
 	CodeLagging          crm.Code = "lagging"
 	CodeSyncStalled      crm.Code = "sync_stalled"
 	CodeDataDamaged      crm.Code = "data_damaged"
@@ -78,6 +79,11 @@ func Readiness(h api.Health) (api.ProbeResult, error) {
 		return api.ProbeResult{}, &crm.Error{Code: crm.CodeUnavailable, Op: "ready", Message: h.NotReady()}
 	}
 	return api.ProbeResult{Status: "ready", Health: h.State, Problems: h.Codes()}, nil
+}
+
+// ClientBlocker returns the problem because of which discovery must send clients elsewhere, or nil.
+func ClientBlocker(h api.Health) *api.NodeProblem {
+	return first(h, func(p api.NodeProblem) bool { return StateOf(p.Code) == api.Unavailable || p.Code == CodeProxyDown })
 }
 
 // RolloutBlocker returns the problem because of which a rollout must give a node no new work, or nil. A rollout itself

@@ -78,6 +78,12 @@ func IsAboutDisk(code crm.Code) bool {
 	return code == crm.CodeDiskFull || code == CodeDiskFailed || code == CodeDiskLow
 }
 
+// ProxyDown returns the problem of a server whose reverse proxy refuses connections. The server stays ready, because
+// a proxy that checks its readiness might otherwise never accept connections again.
+func ProxyDown(url string) api.NodeProblem {
+	return failure(CodeProxyDown, url+" refuses connections", "Start the reverse proxy, and check its log.")[0]
+}
+
 func removed() []api.NodeProblem {
 	return failure(crm.CodeRemoved, "head office has removed this node, so it no longer syncs or serves users",
 		"Use another node; "+crm.ReplaceNodeAdvice+".")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/cluster"
@@ -17,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
@@ -85,6 +87,10 @@ The exit code is 1 if a check fails.`,
 			}
 			findings = append(findings, finding)
 		}
+		isReported := slices.ContainsFunc(findings, func(f preflight.Finding) bool { return f.Check == string(health.CodeProxyDown) })
+		if url := s.ReverseProxyURL(); url != "" && !isReported {
+			findings = append(findings, proxyFinding(cmd.Context(), url))
+		}
 		findings = slices.Concat([]preflight.Finding{settingsFinding(s)}, m.Check(cmd.Context()), findings)
 		return cluster.ReportFindings(c, findings, detailed, checksFailedMessage)
 	}
@@ -97,6 +103,19 @@ func settingsFinding(s config.Settings) preflight.Finding {
 			Remedy: "Fix the setting, or make its file readable by the user that runs the node."}
 	}
 	return preflight.Finding{Check: "settings", Severity: preflight.Good, Detail: "valid"}
+}
+
+// proxyFinding never fails, because users may reach a URL that this machine cannot.
+func proxyFinding(ctx context.Context, url string) preflight.Finding {
+	f := preflight.Finding{Check: "reverse proxy", Severity: preflight.Good, Detail: url + " accepts connections"}
+	proxy := monitor.Proxy{URL: url, Dial: config.Env{}.WithDefaults().Dial}
+	if err := proxy.Probe(ctx); monitor.IsRefused(err) {
+		p := health.ProxyDown(url)
+		f.Severity, f.Detail, f.Remedy = preflight.Warning, p.Message+" from this machine", p.Remedy
+	} else if err != nil {
+		f.Detail = "cannot be checked from this machine: " + err.Error()
+	}
+	return f
 }
 
 // noStatusFinding explains why no node gave its status. That is expected on a machine that has none yet.
