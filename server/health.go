@@ -67,6 +67,10 @@ func (m *healthMonitor) peers(fleet discovery.Fleet, liveness syncserver.Livenes
 			reports[r.Node] = r
 		}
 	}
+	var leaderlessAsOf time.Time
+	if n.master != nil && crm.CodeOf(n.master.Ready()) == crm.CodeNoLeader {
+		leaderlessAsOf = n.master.Status().AsOf
+	}
 	observed, out := n.siteMonitor.Observed(), map[crm.NodeID]health.Peer{}
 	for _, node := range fleet.Nodes {
 		id := node.Node
@@ -77,6 +81,9 @@ func (m *healthMonitor) peers(fleet discovery.Fleet, liveness syncserver.Livenes
 		}
 		if !node.Master {
 			p.Sync = syncstate.Remote(p.Reachability, reports[id].Health.Sync, observed[id].Status)
+		}
+		if !leaderlessAsOf.IsZero() {
+			p = p.WithoutLeader(now.Sub(leaderlessAsOf))
 		}
 		out[id] = p
 	}

@@ -16,10 +16,6 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
-// maxLag is how old a connected replica's data may be before it counts as behind. That happens without a backlog
-// if its upstream has no contact with the leader.
-const maxLag = time.Minute
-
 // A Replica tracks a replica's own sync status and traffic.
 type Replica struct {
 	cfg     Config
@@ -50,7 +46,8 @@ func (m *Replica) Status() (status api.SyncStatus) {
 	s := syncstate.Sample{
 		At: m.cfg.Now(), Connected: r.Connected, RTT: r.RTT, Cursor: r.Cursor,
 		Failed: slices.Contains([]crm.Code{replica.CodeSilent, crm.CodeFrozen, crm.CodeFenced, crm.CodeRemoved, crm.CodeNodeUnknown}, r.Code),
-		Behind: r.Cursor < r.Revision || r.SwitchingTimeline || len(r.Diverged) > 0 || r.AsOf.IsZero() || r.LagSeconds > maxLag.Seconds(),
+		Behind: r.Cursor < r.Revision || r.SwitchingTimeline || len(r.Diverged) > 0 || r.AsOf.IsZero() ||
+			r.LagSeconds > syncstate.MaxLag.Seconds(),
 	}
 	t, files := r.Transfer, m.blobs.Status()
 	s.Behind = s.Behind || r.Outbox.Entries > t.EditsLeft // the outcomes of acknowledged edits have not arrived

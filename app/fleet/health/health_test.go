@@ -72,3 +72,13 @@ func TestOfPeer_DoesNotTrustAnOldReport(t *testing.T) {
 		}
 	}
 }
+
+func TestPeer_AgesWithoutALeader(t *testing.T) {
+	report := &api.NodeReport{LagSeconds: 37, Sync: api.SyncStatus{State: api.SyncUpToDate}}
+	for lag, want := range map[time.Duration]string{50 * time.Second: "up_to_date 50", 72 * time.Second: "catching_up 72"} {
+		p := Peer{Reachability: api.Reachable, Report: report, Sync: &report.Sync}.WithoutLeader(lag)
+		if got := fmt.Sprintf("%s %v", p.Sync.State, *p.LagSeconds()); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/syncstate"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -20,6 +21,7 @@ type Peer struct {
 	Sync             *api.SyncStatus // nil if unknown
 	Report           *api.NodeReport // nil unless this node would have received a later one
 	ReportedAt       time.Time
+	minLag           time.Duration // see [Peer.WithoutLeader]
 }
 
 // observedCodes are the problems about which the observer knows more than a node's last report.
@@ -73,6 +75,15 @@ func (p Peer) observed() (problems []api.NodeProblem) {
 	return problems
 }
 
+// WithoutLeader returns p as seen from a master that has no leader, and whose data has the given age. The nodes that it
+// can reach get nothing newer, whatever they last reported.
+func (p Peer) WithoutLeader(lag time.Duration) Peer {
+	if p.minLag = lag; lag > syncstate.MaxLag && p.Sync != nil && p.Sync.State == api.SyncUpToDate {
+		p.Sync = &api.SyncStatus{State: api.SyncCatchingUp}
+	}
+	return p
+}
+
 // LagSeconds estimates the age of the node's data. It returns nil if that is unknown.
 func (p Peer) LagSeconds() *float64 {
 	switch {
@@ -80,7 +91,9 @@ func (p Peer) LagSeconds() *float64 {
 		return new(p.Now.Sub(p.LastSeen).Seconds())
 	case p.Reachability != api.Reachable || p.Report == nil || p.Removed:
 		return nil
-	case p.Report.Sync.Records > 0 || p.Report.LagSeconds > time.Minute.Seconds(): // it reports again when it has caught up
+	case p.minLag.Seconds() > p.Report.LagSeconds && p.Report.Sync.Records == 0:
+		return new(p.minLag.Seconds())
+	case p.Report.Sync.Records > 0 || p.Report.LagSeconds > syncstate.MaxLag.Seconds(): // it reports again when it has caught up
 		return new(p.Report.LagSeconds + max(0, p.Now.Sub(p.ReportedAt).Seconds()))
 	}
 	return &p.Report.LagSeconds

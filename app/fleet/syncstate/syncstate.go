@@ -29,6 +29,10 @@ const (
 	maxEstimate = 365 * 24 * time.Hour
 )
 
+// MaxLag is how old a connected replica's data may be before it counts as behind. That happens without a backlog
+// if its upstream has no contact with the leader.
+const MaxLag = time.Minute
+
 // The names of the queues, for api.SyncStatus.Stalled.
 const (
 	Records   = "records"
