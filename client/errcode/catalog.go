@@ -218,7 +218,7 @@ var Catalog = []Group{
 	}},
 	{"Storage", []Info{
 		{"disk_full", 507, ExitFailed, "The disk is full. The edit was not saved.",
-			"Free disk space, then retry."},
+			"Free disk space, then retry. A master exits when it cannot write its log or database; check that it restarts."},
 		{"unsynced", 500, ExitFailed, "The disk did not confirm the write, so it may or may not be durable.",
 			"Check the disk, and check whether the edit exists before you repeat it. The node accepts edits again when fsync succeeds."},
 		{"corrupt", 500, ExitFailed, "Stored data failed its checksum or is malformed.",

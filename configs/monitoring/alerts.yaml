@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is down or unreachable"
           impact: "Users of this node must work at another node over the WAN, or cannot work. If the site has only lost its WAN connection, they keep working offline."
-          description: "For a branch, ask the site whether the app works: an offline branch cannot be scraped either. Otherwise check the end of the node's log. A master exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost node remove`, and join a new one."
+          description: "For a branch, ask the site whether the app works: an offline branch cannot be scraped either. Otherwise check the end of the node's log. Behind a reverse proxy, check that too. A master exits if its disk is full: free up space, and start it. It exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost node remove`, and join a new one."
       - alert: CertRenewalFailing
         expr: tradepost_cert_expiry_timestamp_seconds{kind="node"} - time() < 60 * 86400
         labels: {severity: ticket}
@@ -512,7 +512,7 @@ groups:
   - name: tradepost-security
     rules:
       - alert: AuditBroken
-        expr: tradepost_audit_late_seconds > 10 or increase(tradepost_audit_append_failures_total[5m]) > 0 or tradepost_audit_checkpoint_age_seconds > 600
+        expr: tradepost_audit_late_seconds > 10 or irate(tradepost_audit_append_failures_total[5m]) > 0 or tradepost_audit_checkpoint_age_seconds > 600
         for: 1m
         labels: {severity: page}
         annotations:

@@ -63,7 +63,7 @@ func DiskProblems(d platform.Disk) []api.NodeProblem {
 	const remedy = "Free up space or grow the volume. Never delete files from the data directory."
 	switch {
 	case platform.IsDiskFull(d.Err) || d.Err == nil && d.Free < min(fullDiskBytes, d.Total/20):
-		return failure(crm.CodeDiskFull, "the disk is full", remedy)
+		return failure(crm.CodeDiskFull, "the disk is full", remedy+" A master exits when a write fails; check that it restarts.")
 	case d.Err != nil:
 		return failure(CodeDiskFailed, "the data directory cannot be written: "+d.Err.Error(),
 			"Check the disk and the kernel log, and that the directory is mounted read-write and belongs to the node's user.")

@@ -318,7 +318,7 @@
 - alert: AuditBroken
   at: 3
   series:
-    - {name: 'tradepost_audit_append_failures_total', firing: 0 0 1 1, silent: 1 1 1 1}
+    - {name: 'tradepost_audit_append_failures_total', firing: 0 1 2 3, silent: 0 1 2 2}
 - alert: AuditBroken
   at: 2
   series:
