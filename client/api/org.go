@@ -48,8 +48,9 @@ type Org struct {
 	Name      string    `json:"name"`
 	URL       string    `json:"url"`
 	State     OrgState  `json:"state"`
-	Reason    string    `json:"reason,omitempty"` // why it is suspended or has failed
-	Open      bool      `json:"open"`             // it is in memory
+	Reason    string    `json:"reason,omitempty"`   // why it is suspended or has failed
+	Problems  []string  `json:"problems,omitempty"` // of an active organization, such as "branch lisbon: unreachable"
+	Open      bool      `json:"open"`               // it is in memory
 	CreatedAt time.Time `json:"created_at,omitzero"`
 	Quota     OrgQuota  `json:"quota"`
 	Usage     OrgUsage  `json:"usage"`

@@ -587,6 +587,14 @@ groups:
           summary: "Organization {{ $labels.org }} cannot be opened"
           impact: "Its users cannot work at this host, and its branches cannot sync."
           description: "Run `tradepost org list` to see the cause, and follow docs/operations/hosting.md#repair-an-organization."
+      - alert: OrgAutoSuspended
+        expr: tradepost_org_auto_suspended == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Organization {{ $labels.org }} was suspended at twice its storage quota"
+          impact: "Its users cannot work at this host, and its branches cannot sync."
+          description: "Raise the quota with `tradepost org edit`, and run `tradepost org resume`. To keep it suspended and resolve this alert, run `tradepost org suspend`."
       - alert: OrgUnavailable
         expr: tradepost_org_problem{code!="drained"} == 2
         for: 2m

@@ -2,7 +2,9 @@ package host
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -59,6 +61,38 @@ func hasMetricsToken(h *Host, r *http.Request) bool {
 	return cmp.Or(givenErr, readErr, findErr) == nil && given == auth.HashBearer(auth.MetricsBearer(adminToken))
 }
 
+// masterProblems omits the disk, which the host reports once.
+func (s status) masterProblems() []crm.Code {
+	return slices.DeleteFunc(slices.Clone(s.Health.Problems), health.IsAboutDisk)
+}
+
+func (s status) branchProblems(site string) []crm.Code {
+	b := s.Health.Branches[site]
+	if s.org.host.env.Now().Sub(b.LastSeen) >= syncserver.UnreachableAfter { // a branch that connects opens its organization
+		return []crm.Code{health.CodeUnreachable}
+	}
+	return b.Problems
+}
+
+// problems describes the last known problems of an active organization.
+func (s status) problems() (out []string) {
+	if s.State != api.OrgActive || s.failure != nil {
+		return nil
+	}
+	for _, code := range s.masterProblems() {
+		out = append(out, "master: "+string(code))
+	}
+	if !s.Health.BackupFailedAt.IsZero() {
+		out = append(out, "backups are failing")
+	}
+	for _, site := range slices.Sorted(maps.Keys(s.Health.Branches)) {
+		for _, code := range s.branchProblems(site) {
+			out = append(out, "branch "+site+": "+string(code))
+		}
+	}
+	return out
+}
+
 func levelOf(code crm.Code) float64 { return float64(health.Level(health.StateOf(code))) }
 
 // healthMetrics reports the host, and the last known health of each active organization, open or closed.
@@ -79,10 +113,8 @@ func healthMetrics(h *Host) (out []prometheus.Collector) {
 		}, append(labels, "org")...))
 	}
 	perOrg("org_problem", "A problem of an organization's master: "+levels, func(s status, report meter.ReportFunc) {
-		for _, code := range s.Health.Problems {
-			if !health.IsAboutDisk(code) { // the host reports the disk once
-				report(levelOf(code), string(code))
-			}
+		for _, code := range s.masterProblems() {
+			report(levelOf(code), string(code))
 		}
 	}, "code")
 	perOrg("org_backup_failing", "1 if an organization's last backup attempt failed.", func(s status, report meter.ReportFunc) {
@@ -91,11 +123,8 @@ func healthMetrics(h *Host) (out []prometheus.Collector) {
 	perOrg("org_backup_interval_seconds", "Time between an organization's backups; 0 without a schedule.",
 		func(s status, report meter.ReportFunc) { report(time.Duration(s.Health.BackupEvery).Seconds()) })
 	perOrg("org_branch_problem", "A problem of an organization's branch: "+levels, func(s status, report meter.ReportFunc) {
-		for site, b := range s.Health.Branches {
-			if h.env.Now().Sub(b.LastSeen) >= syncserver.UnreachableAfter { // a branch that connects opens its organization
-				b.Problems = []crm.Code{health.CodeUnreachable}
-			}
-			for _, code := range b.Problems {
+		for site := range s.Health.Branches {
+			for _, code := range s.branchProblems(site) {
 				report(levelOf(code), site, string(code))
 			}
 		}

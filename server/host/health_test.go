@@ -54,6 +54,10 @@ func TestHealth_OfAClosedOrganization(t *testing.T) {
 	h.awaitSeries(`org_backup_failing{org="acme"} 1`)
 	h.awaitSeries(`org_branch_problem{code="unreachable",org="acme",site="lisbon"} 2`)
 	h.awaitSeries(`org_open{org="acme"} 0`)
+	got := strings.Join(must(h.List(t.Context()))[0].Problems, "; ")
+	if want := "backups are failing; branch lisbon: unreachable"; !strings.HasSuffix(got, want) {
+		t.Errorf("got the problems %q, want %q", got, want)
+	}
 }
 
 func TestAlerts_UseTheMetricsOfAHost(t *testing.T) {

@@ -332,4 +332,7 @@ func TestQuotas(t *testing.T) {
 		t.Errorf("far above the quota: %+v", got)
 	}
 	wantCode(t, errOf(h.Resume(ctx, "acme")), api.CodeOrgQuota)
+	h.awaitSeries(`org_auto_suspended{org="acme"} 1`)
+	must(h.Suspend(ctx, "acme"))
+	h.awaitSeries(`org_auto_suspended{org="acme"} 0`)
 }

@@ -39,6 +39,9 @@ func newMetrics(h *Host) *metrics {
 	perOrg("org_state", "1 for the current state of an organization.", func(o api.Org, report meter.ReportFunc) {
 		report(1, o.Name, string(o.State))
 	}, "org", "state")
+	perOrg("org_auto_suspended", "1 if the host itself has suspended an organization.", func(o api.Org, report meter.ReportFunc) {
+		report(meter.BoolValue(o.State == api.OrgSuspended && o.Reason != ""), o.Name)
+	}, "org")
 	perOrg("org_open", "1 if an organization is in memory.", func(o api.Org, report meter.ReportFunc) { report(meter.BoolValue(o.Open), o.Name) }, "org")
 	perOrg("org_usage", "What an organization uses of a resource.", func(o api.Org, report meter.ReportFunc) {
 		report(float64(o.Usage.Users), o.Name, "users")

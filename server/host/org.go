@@ -116,7 +116,7 @@ func (o *org) update(change func(*status)) {
 
 func (s status) toAPI() api.Org {
 	out := api.Org{Name: s.org.name, URL: s.org.url(), State: s.State, Reason: s.Reason, Open: s.running != nil,
-		CreatedAt: s.CreatedAt, Quota: s.Quota, Usage: s.Usage, Move: s.Move}
+		CreatedAt: s.CreatedAt, Quota: s.Quota, Usage: s.Usage, Move: s.Move, Problems: s.problems()}
 	if s.failure != nil && (s.State == api.OrgActive || s.State == "") {
 		out.State, out.Reason = api.OrgFailed, s.failure.Error()
 		if crm.CodeOf(s.failure) == crm.CodeRemoved {

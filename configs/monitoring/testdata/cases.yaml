@@ -453,6 +453,10 @@
   at: 2
   series:
     - {name: 'tradepost_org_state{org="acme",state="failed"}', firing: 1+0x2, silent: _}
+- alert: OrgAutoSuspended
+  at: 2
+  series:
+    - {name: 'tradepost_org_auto_suspended{org="acme"}', firing: 1+0x2, silent: 0+0x2}
 - alert: OrgUnavailable
   at: 3
   series:

@@ -139,6 +139,10 @@ func runningFindings(ctx context.Context, c *cli.Env, s config.Settings, m *pref
 		return nil, err
 	}
 	findings := cluster.StatusFindings(status, c.Now())
+	if status.Role == api.RoleHost {
+		orgs, err := cl.Orgs().List(ctx)
+		return append(findings, cluster.OrgFindings(orgs, c.Now())...), err
+	}
 	nodes, err := cl.Nodes().List(ctx)
 	if err == nil {
 		m.Masters, m.Peers = nil, nil

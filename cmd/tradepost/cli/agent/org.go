@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/cluster"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/host/transfer"
@@ -125,10 +126,7 @@ func orgList(c *cli.Env) *cobra.Command {
 			g.NoTruncate = true
 			for _, o := range orgs {
 				users, storage := cli.FormatOrgUsage(o.Usage, o.Quota)
-				if o.State == api.OrgMoved {
-					o.Reason = "to " + o.Move.Sync
-				}
-				g.Add(o.Name, string(o.State), o.Open, users, storage, o.Usage.Masters, o.URL, o.Reason)
+				g.Add(o.Name, string(o.State), o.Open, users, storage, o.Usage.Masters, o.URL, cluster.OrgNote(o))
 			}
 			return c.Print(cli.NewListing(orgs), g.Render)
 		})}

@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
@@ -162,6 +164,38 @@ func PeerFindings(nodes []api.Node) (out []preflight.Finding) {
 				out = append(out, preflight.Finding{Check: check, Severity: preflight.Warning, Detail: detail, Remedy: p.Remedy})
 			}
 		}
+	}
+	return out
+}
+
+// OrgNote returns the reason for an organization's state, or its problems.
+func OrgNote(o api.Org) string {
+	if o.State == api.OrgMoved {
+		return "to " + o.Move.Sync
+	}
+	return cmp.Or(o.Reason, strings.Join(o.Problems, "; "))
+}
+
+// OrgFindings warns about the problems and missing backups of a host's organizations.
+func OrgFindings(orgs []api.Org, now time.Time) (out []preflight.Finding) {
+	var overdue []string
+	for _, o := range orgs {
+		if note := OrgNote(o); note != "" && o.State != api.OrgMoved {
+			out = append(out, preflight.Finding{Check: "organization " + o.Name, Severity: preflight.Warning,
+				Detail: fmt.Sprintf("%s; %s", o.State, note), Remedy: "See docs/operations/runbooks.md#runbooks-hosts."})
+		}
+		if o.State == api.OrgActive && !o.Usage.BackedUp && now.Sub(o.Usage.BackupAt) > overdueBackupAge {
+			overdue = append(overdue, o.Name)
+		}
+	}
+	if len(overdue) > 0 {
+		names := overdue[0]
+		if len(overdue) > 1 {
+			names += " and " + cli.FormatCount(len(overdue)-1, "other organization")
+		}
+		out = append(out, preflight.Finding{Check: "backup", Severity: preflight.Warning,
+			Detail: "no backup of " + names + " in the last 36 hours",
+			Remedy: "Set backup.target in the host's settings. If it is set, check the host's log."})
 	}
 	return out
 }

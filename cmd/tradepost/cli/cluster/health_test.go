@@ -3,6 +3,7 @@ package cluster
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/server/preflight"
@@ -24,4 +25,21 @@ func severityOf(findings []preflight.Finding, check string) preflight.Severity {
 		return findings[i].Severity
 	}
 	return ""
+}
+
+func TestOrgFindings(t *testing.T) {
+	var got []string
+	for _, f := range OrgFindings([]api.Org{
+		{Name: "idle", State: api.OrgActive, Usage: api.OrgUsage{BackedUp: true}},
+		{Name: "unpaid", State: api.OrgSuspended},
+		{Name: "gone", State: api.OrgMoved},
+		{Name: "large", State: api.OrgSuspended, Reason: "quota"},
+		{Name: "acme", State: api.OrgActive, Problems: []string{"branch lisbon: unreachable"}},
+	}, time.Unix(1800000000, 0)) {
+		got = append(got, f.Detail)
+	}
+	want := []string{"suspended; quota", "active; branch lisbon: unreachable", "no backup of acme in the last 36 hours"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
