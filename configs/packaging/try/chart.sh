@@ -51,6 +51,7 @@ start_pod() {
   in_pod "$pod" "${args[@]}" &>"$pod.log" &
   if (($# > 3)); then in_pod "$pod" "${@:4}"; fi
   for probe in liveness readiness; do await curl -f --noproxy '*' "http://$3:8400$(jq -r ".${probe}Probe.httpGet.path" <<<"$spec")"; done
+  await curl -f --noproxy '*' "http://$3:8400/readyz"
 }
 
 token=$(openssl rand -hex 16)
@@ -83,10 +84,9 @@ three_vote() { in_pod crm-0 node list | grep -q "3 of 3 voters"; }
 await three_vote
 
 echo "== an edit on a replica reaches the masters"
-in_pod crm-0 territory add iberia --name Iberia
-in_pod crm-0 site add lisbon --territories iberia --default-territory iberia
-in_pod crm-0 node add lisbon | kubectl create secret generic lisbon-join --from-file lisbon-0=/dev/stdin
+in_pod crm-0 node add lisbon --city Lisbon | kubectl create secret generic lisbon-join --from-file lisbon-0=/dev/stdin
 helm install lisbon "$chart" --set image="$1",role=replica
+kubectl get statefulset lisbon -o json | jq -e '.spec.template.spec.containers[0].readinessProbe.httpGet.path == "/livez"'
 start_pod lisbon 0 10.9.0.20
 in_pod lisbon-0 record create account name=Acme
 arrived() { in_pod crm-2 record list account | grep Acme; }

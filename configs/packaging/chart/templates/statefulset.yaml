@@ -57,7 +57,8 @@ spec:
           # A new master fetches all records before it opens its ports.
           startupProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 5, failureThreshold: 720}
           livenessProbe: {httpGet: {path: /livez, port: http}, timeoutSeconds: 5, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
+          # A branch has one pod, which users must reach even when it is unavailable, to enter an extension code.
+          readinessProbe: {httpGet: {path: {{ if eq .Values.role "replica" }}/livez{{ else }}/readyz{{ end }}, port: http}, periodSeconds: 5, timeoutSeconds: 5}
           resources: {{ toJson .Values.resources }}
           securityContext:
             allowPrivilegeEscalation: false
