@@ -90,3 +90,16 @@ test.each(["node_removed", "frozen", "fenced"] as const)("a branch with the erro
     sentences: [expect.stringContaining("no longer accepts")],
   });
 });
+
+test.each([
+  ["master", "no_leader"],
+  ["master", "drained"],
+  ["replica", "disk_full"],
+  ["replica", "starting"],
+  ["replica", "lease_expired"],
+] as const)("a %s with the problem %s says that it cannot save", (role, code) => {
+  expect(syncStatus({ ...branch, role, ready: false, problems: [{ code, message: "", remedy: "" }] })).toMatchObject({
+    label: "Cannot save",
+    sentences: [expect.stringContaining("cannot save")],
+  });
+});

@@ -33,6 +33,15 @@ export function syncStatus(status: Status, unreachable = false): SyncStatus {
     const sentence = i18n.t("The server is not responding. Keep this page open and it will reconnect automatically.");
     return { state: "offline", pending, label: i18n.t("Not responding"), sentences: [sentence] };
   }
+  const isRejected = ["node_removed", "frozen", "fenced"].includes(status.code ?? "");
+  const cause = status.problems?.[0]?.code ?? "";
+  const isOfflineTooLong = cause.startsWith("lease_") && status.sync?.state === "offline";
+  if (!status.ready && !isRejected && !isOfflineTooLong) {
+    const sentence = i18n.t("This server cannot save changes right now. If this continues, tell your administrator.");
+    const state = cause === "starting" && status.sync?.state === "catching_up" ? "catching_up" : "stalled";
+    const label = state === "stalled" ? i18n.t("Cannot save") : syncLabel(state);
+    return { state, pending, label, sentences: [sentence] };
+  }
   if (status.role === "master") {
     return {
       state: "up_to_date",
@@ -41,7 +50,7 @@ export function syncStatus(status: Status, unreachable = false): SyncStatus {
       sentences: [i18n.t("You are connected directly to head office. Changes sync immediately.")],
     };
   }
-  if (["node_removed", "frozen", "fenced"].includes(status.code ?? "")) {
+  if (isRejected) {
     const sentence = i18n.t(
       "Head office no longer accepts changes from this server. Tell your administrator. Changes and files that have not synced exist only on this server.",
     );

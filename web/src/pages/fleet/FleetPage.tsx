@@ -13,7 +13,7 @@ import { PageHeader } from "../../ui/Panel";
 import { formatRelativeTime } from "../../ui/relativeTime";
 import { NodeDetails, TrafficByDay } from "./Details";
 import css from "./fleet.module.css";
-import { formatAge, healthOf, isOffline } from "./health";
+import { distinctName, formatAge, healthOf, isOffline } from "./health";
 
 const WorldMap = lazy(() => import("./WorldMap").then((m) => ({ default: m.WorldMap })));
 const UnlockKey = lazy(() => import("./UnlockKey").then((m) => ({ default: m.UnlockKey })));
@@ -60,7 +60,7 @@ export function FleetPage() {
       {nodesNotOnMap.length > 0 && (
         <Text size="sm">
           {i18n.t("Not shown on the map (unknown city): {sites}", {
-            sites: nodesNotOnMap.map((n) => n.site).join(", "),
+            sites: [...new Set(nodesNotOnMap.map((n) => n.site))].join(", "),
           })}
         </Text>
       )}
@@ -119,7 +119,7 @@ function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
         <Table.Th scope="row">
           {n.site} {n.self && <Text span>({i18n.t("this node")})</Text>}
           <Text size="xs" fw={400}>
-            {[n.city !== n.site && n.city, roleLabel(n)].filter(Boolean).join(", ")}
+            {[n.city !== n.site && n.city, roleLabel(n), distinctName(n, nodes)].filter(Boolean).join(", ")}
           </Text>
         </Table.Th>
         <Table.Td maw={360}>

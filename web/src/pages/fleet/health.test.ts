@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { beforeAll, expect, test } from "vitest";
 import type { FleetNode } from "../../api/fleet";
-import { healthOf } from "./health";
+import { distinctName, healthOf } from "./health";
 
 beforeAll(() => i18n.loadAndActivate({ locale: "en", messages: {} }));
 
@@ -22,11 +22,17 @@ test.each([
   ["degraded", "keys_locked", "yellow", "This node needs attention"],
   ["unavailable", "disk_full", "red", "Editing disabled"],
   ["unavailable", "unreachable", "red", "Unreachable"],
-  ["unavailable", "no_leader", "red", "Not ready"],
+  ["unavailable", "no_leader", "red", "Editing disabled"],
+  ["unavailable", "drained", "red", "Not ready"],
 ] as const)("%s %s", (state, code, color, text) => {
   expect(healthOf(node(state, code))).toMatchObject({ color, text });
 });
 
 test("a problem without a translation shows the server's advice", () => {
   expect(healthOf(node("degraded", "new")).advice).toBe("It broke. Fix it.");
+});
+
+test("the nodes of one site have distinct names", () => {
+  const nodes = ["hq1", "crm", "crm"].map((host, i) => ({ ...node("healthy", ""), node: i, url: `https://${host}` }));
+  expect(nodes.map((n) => distinctName(n, nodes))).toEqual(["hq1", "#1", "#2"]);
 });

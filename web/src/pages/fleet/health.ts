@@ -56,7 +56,7 @@ function describeUnreachable(n: FleetNode, now: number): Description {
           i18n.t("Ask the branch to check its network and server. Changes saved there in the meantime are kept."),
           ...describeOffline(n.offline),
         ].join(" ")
-      : i18n.t("Check that this server is running. Users are not affected while a majority of masters is available."),
+      : i18n.t("Check that this server is running. Its users must use another address until it is back."),
   ];
 }
 
@@ -64,6 +64,16 @@ function describeProblem(problem: NodeProblem, n: FleetNode, now: number): Descr
   switch (problem.code) {
     case "unreachable":
       return describeUnreachable(n, now);
+    case "no_leader":
+      return [
+        i18n.t("Editing disabled"),
+        i18n.t("This server cannot save changes until it is connected to a majority of the masters."),
+      ];
+    case "proxy_down":
+      return [
+        i18n.t("Unreachable"),
+        i18n.t("The server is running, but its address refuses connections. Start its reverse proxy."),
+      ];
     case "frozen":
       return [
         i18n.t("Frozen: two disks used the same node ID"),
@@ -134,6 +144,14 @@ function describe(n: FleetNode, currentNode: FleetNode | undefined, now: number)
 export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()): Health {
   const [text, advice] = describe(n, currentNode, now);
   return { ...appearance[n.health.state], text, advice };
+}
+
+// distinctName tells a node from the others at its site: by its host name or, if they share that, by its number. It
+// is undefined for the only node of a site.
+export function distinctName(n: FleetNode, nodes: FleetNode[]): string | undefined {
+  const others = nodes.filter((o) => o.site === n.site && o.node !== n.node);
+  if (others.length === 0) return undefined;
+  return n.url && others.every((o) => o.url !== n.url) ? n.url.replace(/^https?:\/\//, "") : `#${n.node}`;
 }
 
 // upstreamOf returns the node that n replicates from. For a replica, that is a master or a relay. For a
