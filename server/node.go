@@ -162,7 +162,7 @@ func openInheriting(s config.Settings, env config.Env, from inherited) (*Node, e
 	}
 
 	n.health.node, n.health.disk = n, monitor.NewDisk(s.Dir, env.ProbeDisk)
-	n.health.proxy.URL, n.health.proxy.Dial = s.ReverseProxyURL(), env.DialOwnURL
+	n.health.proxy = monitor.Proxy{URL: s.ReverseProxyURL(), Backend: s.Listeners().HTTP, Dial: env.DialOwnURL}
 	n.problems.add(n.health.proxy.Problem)
 	n.health.wanted = make(chan struct{}, 1)
 	n.fleetSync.refreshes = make(chan chan struct{})

@@ -577,7 +577,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Host {{ $labels.instance }} is degraded: {{ $labels.code }}"
-          impact: "Its disk is filling, its new configuration was refused, or browsers may reject the certificate of an organization."
+          impact: "Its disk is filling, its reverse proxy is down, its new configuration was refused, or browsers may reject the certificate of an organization."
           description: "Run `tradepost doctor` on the host."
       - alert: OrgFailed
         expr: tradepost_org_state{state="failed"} == 1

@@ -22,7 +22,7 @@ import (
 // healthOf returns the health of the host itself. A failed organization must not take the others out of service.
 func healthOf(h *Host) api.Health {
 	s := health.Self{Disk: h.disk.State()}
-	for _, check := range []func() *api.NodeProblem{h.https.Problem, h.env.ConfigProblem} {
+	for _, check := range []func() *api.NodeProblem{h.https.Problem, h.proxy.Problem, h.env.ConfigProblem} {
 		if check == nil {
 			continue
 		}

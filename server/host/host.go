@@ -56,6 +56,7 @@ type Host struct {
 	unlock   func()
 	metrics  *metrics
 	disk     *monitor.Disk
+	proxy    monitor.Proxy
 	own      http.Handler  // serves the host's own address
 	opening  chan struct{} // semaphore; opening an organization is processor-bound
 
@@ -94,6 +95,7 @@ func Open(s config.Settings, env config.Env) (*Host, error) {
 	h := &Host{settings: s, env: env.WithDefaults(), unlock: unlock, opening: make(chan struct{}, 2*runtime.GOMAXPROCS(0)),
 		orgs: map[string]*org{}, byServerName: map[string]*org{}, reserved: map[string]bool{}}
 	h.metrics, h.disk = newMetrics(h), monitor.NewDisk(s.Dir, h.env.ProbeDisk)
+	h.proxy = monitor.Proxy{URL: s.ReverseProxyURL(), Backend: s.Listeners().HTTP, Dial: env.DialOwnURL}
 	if err = h.listen(); err == nil {
 		err = h.load()
 	}
@@ -203,6 +205,7 @@ func (h *Host) Run(ctx context.Context) error {
 	g.Go(func() error { return h.acceptNodes(ctx, h.raft, master.ListenRaft) })
 	g.Go(func() error { return h.https.Run(ctx) })
 	g.Go(func() error { return h.disk.Run(ctx) })
+	g.Go(func() error { return h.proxy.Run(ctx) })
 	h.keepTending(ctx)
 	h.shutDownAll()       // ends event streams, which the HTTP server waits for
 	defer h.shutDownAll() // a request in progress may have created an organization

@@ -26,8 +26,9 @@ const (
 // A Proxy detects that the reverse proxy at a server's URL is down. Many machines cannot reach their own URL, so only
 // a refused connection counts, and only if the URL has worked before or leads to this machine.
 type Proxy struct {
-	URL  string        // "" disables Run
-	Dial peer.DialFunc // nil disables Run
+	URL     string        // "" disables Run
+	Backend string        // the server's own HTTP listener; if it is on loopback, the proxy runs on this machine
+	Dial    peer.DialFunc // nil disables Run
 
 	lastGood string // the address that last accepted a connection
 	refusals atomic.Int64
@@ -49,7 +50,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 	delay := proxyProbeInterval
 	for ok := true; ok; ok = concurrency.Sleep(ctx, delay) {
 		err := p.Probe(ctx)
-		conclusive := p.lastGood != "" || isFromThisMachine(err)
+		conclusive := p.lastGood != "" || nodeurl.IsLoopback("http://"+p.Backend) && isFromThisMachine(err)
 		if conclusive && IsRefused(err) {
 			p.refusals.Add(1)
 		} else {

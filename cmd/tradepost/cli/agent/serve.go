@@ -135,7 +135,8 @@ func reloadConfig(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (cfg relo
 func nodeEnv(c *cli.Env, s config.Settings) config.Env { return envWithLogger(c, newLogger(c, s)) }
 
 func envWithLogger(c *cli.Env, log *slog.Logger) config.Env {
-	return config.Env{Now: c.Now, Monotonic: time.Now, Version: c.Version, Logger: log, Fatal: func(err error) {
+	dial := config.Env{}.WithDefaults().Dial
+	return config.Env{Now: c.Now, Monotonic: time.Now, DialOwnURL: dial, Version: c.Version, Logger: log, Fatal: func(err error) {
 		log.Error("fatal error, exiting", "error", err)
 		c.Exit(cli.ExitFailed)
 	}}
