@@ -52,7 +52,10 @@ type NodeProblem struct {
 }
 
 // String returns the message, the code and the remedy.
-func (p NodeProblem) String() string { return p.Message + " [" + string(p.Code) + "]. " + p.Remedy }
+func (p NodeProblem) String() string { return p.Summary() + ". " + p.Remedy }
+
+// Summary returns the message and the code.
+func (p NodeProblem) Summary() string { return p.Message + " [" + string(p.Code) + "]" }
 
 // A ProbeResult is the response to a successful liveness or readiness check.
 type ProbeResult struct {

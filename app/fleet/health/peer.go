@@ -57,7 +57,7 @@ func (p Peer) reported() (problems []api.NodeProblem) {
 func (p Peer) observed() (problems []api.NodeProblem) {
 	if p.Reachability == api.Unreachable {
 		problems = failure(CodeUnreachable, "the masters have no contact with the node",
-			"Check its power and network, and run `tradepost doctor` there. A branch that is only offline keeps working.")
+			"Check its power and network, and run `tradepost doctor` there.")
 		if r := p.Report; r != nil && !r.CertificateExpiresAt.IsZero() && p.Now.After(r.CertificateExpiresAt) {
 			problems = append(problems, failure(auth.CodeCertExpired, "the node certificate has expired",
 				"A master renews its own. When a branch is back online, run `tradepost node approve`.")...)

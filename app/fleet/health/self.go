@@ -192,7 +192,7 @@ func (s Self) sync() []api.NodeProblem {
 	switch {
 	case s.Sync.State == api.SyncOffline:
 		return warning(CodeOffline, "the node has no connection to the masters",
-			"Users can keep working until the lease expires. Check the WAN connection and the masters' firewall. "+
+			"Check the WAN connection and the masters' firewall. "+
 				"If a provider hosts your organization, ask whether it is suspended.")
 	case s.Sync.State == api.SyncStalled:
 		return stalled(s.Sync)

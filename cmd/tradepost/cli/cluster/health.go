@@ -160,8 +160,7 @@ func PeerFindings(nodes []api.Node) (out []preflight.Finding) {
 		for _, p := range n.Health.Problems {
 			if !n.Self {
 				check := fmt.Sprintf("node %d at %s", n.Node, n.Site)
-				detail := fmt.Sprintf("%s [%s]", p.Message, p.Code)
-				out = append(out, preflight.Finding{Check: check, Severity: preflight.Warning, Detail: detail, Remedy: p.Remedy})
+				out = append(out, preflight.Finding{Check: check, Severity: preflight.Warning, Detail: p.Summary(), Remedy: p.Remedy})
 			}
 		}
 	}

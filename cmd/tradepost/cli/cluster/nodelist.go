@@ -175,7 +175,8 @@ func writeNodeStatus(w io.Writer, n api.Node) {
 	row("city", n.City)
 	row("health", nodeState(n))
 	for _, p := range n.Health.Problems {
-		row("problem", p.String())
+		row("problem", p.Summary())
+		row("fix", p.Remedy)
 	}
 	if n.FrozenSince != nil {
 		row("frozen since", timeCell(*n.FrozenSince))

@@ -86,7 +86,8 @@ func statusGrid(status clusterStatus, now time.Time) *cli.Grid {
 	g.Add("version", "tradepost "+s.Version)
 	g.Add("health", string(s.Health))
 	for _, p := range s.Problems {
-		g.Add("problem", p.String())
+		g.Add("problem", p.Summary())
+		g.Add("fix", p.Remedy)
 	}
 	addNodeRows(g, status)
 	if !s.FieldEncryption {
