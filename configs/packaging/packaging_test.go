@@ -17,6 +17,9 @@ func TestFilesAgreeWithConstants(t *testing.T) {
 			"User=" + User + "\n",
 			"StateDirectory=" + filepath.Base(Dir) + "\n",
 		},
+		"chart/templates/statefulset.yaml": { // init refuses to run without these
+			"name: TRADEPOST_ADVERTISE_SYNC,", "name: TRADEPOST_ADVERTISE_RAFT,",
+		},
 		"tradepost.sysusers": {"u " + User + " ", Dir},
 		"nfpm.yaml":          {"dst: " + Binary + ","},
 		"Containerfile":      {`ENTRYPOINT ["` + Binary + `"]`, "VOLUME " + Dir + "\n"},

@@ -33,7 +33,8 @@ in_pod() {
 start_pod() {
   local pod=$1-$2 spec args
   spec=$(kubectl get statefulset "$1" -o json | jq '.spec.template.spec.containers[0]')
-  mapfile -t args < <(jq -r '.args[]' <<<"${spec//'$(POD)'/$pod}")
+  spec=${spec//'$(POD)'/$pod}
+  mapfile -t args < <(jq -r '.args[]' <<<"$spec")
   jq -r '.env[] | select(.value) | "\(.name)=\(.value)"' <<<"$spec" >"$pod.env"
   cp -a "$image" "$pod"
   mkdir "$pod"/{proc,etc/tradepost,etc/tradepost-join}

@@ -44,10 +44,11 @@ spec:
             - serve
             - --await-node
             - --join-file=/etc/tradepost-join/$(POD)
-            - --advertise-sync=$(POD).{{ .Values.external.domain | default $inside }}:7400
-            - --advertise-raft=$(POD).{{ $inside }}:7401
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            # Not flags of serve, because init and doctor need them too.
+            - {name: TRADEPOST_ADVERTISE_SYNC, value: "$(POD).{{ .Values.external.domain | default $inside }}:7400"}
+            - {name: TRADEPOST_ADVERTISE_RAFT, value: "$(POD).{{ $inside }}:7401"}
             - {name: TRADEPOST_CONFIG, value: /etc/tradepost/tradepost.yaml}
             - {name: TRADEPOST_DIR, value: /var/lib/tradepost/node}  # the volume root is group-accessible
           ports:
