@@ -28,6 +28,13 @@ func (m *Move) MissingConsent(c Cluster, given Consent) Consent {
 			}
 		}
 	}
+	for name, h := range hosts { // a replica that serves nobody yet was still installed and has synced
+		isReplaced := func(o OfficeOutcome) bool { return o.Site == h.Site && o.WorksOffline }
+		isRemoved := from.HasNode(name) && !from.HasMaster(name) && !m.To.HasNode(name)
+		if isRemoved && !slices.ContainsFunc(Outcomes(m.To, hosts, nil, ""), isReplaced) {
+			needed.OnlineOnly = append(needed.OnlineOnly, h.Site)
+		}
+	}
 	hasMaster := map[building]bool{}
 	for name, h := range hosts {
 		hasMaster[h.building()] = hasMaster[h.building()] || from.HasMaster(name)

@@ -20,7 +20,8 @@ func (ev stepEval) nodeProblem(site string) string {
 	n := ev.nodes[site].Node
 	switch status, reachable := ev.health.NodeStatus[n]; {
 	case n == 0:
-		return fmt.Sprintf("the node at %s was removed during the rollout: roll back, or abort and plan again", site)
+		return fmt.Sprintf("the node at %s was removed during the rollout: "+
+			"run `tradepost plan abort`, which keeps the other nodes, then plan and apply again", site)
 	case !reachable, ev.health.Masters[n] == RaftPeer{IsVoter: true, Healthy: false}:
 		return fmt.Sprintf("node %d at %s is unreachable or down", n, site)
 	case status.DigestMismatch:

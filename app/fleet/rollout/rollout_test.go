@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/fleet/planner"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
@@ -270,5 +271,20 @@ func TestPlan_GrantsOnlyTheExistingTerritoriesThatItNames(t *testing.T) {
 	s.Plan.Move.ExistingTerritories = []string{"singapore"}
 	if err := s.checkApplicable(s.Plan, "c", s.Health, nil); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestRollback_NeedsConsentForAReplicaThatServesNobodyYet(t *testing.T) {
+	s := fixtureWithNewNodes(t)
+	for _, role := range discovery.Roles {
+		s.fleet.Nodes[4].Services[role] = discovery.Service{State: discovery.Off}
+	}
+	cluster := s.Cluster("c", 1)
+	reverse, err := s.Plan.Reverse(cluster, time.Time{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := reverse.Move.MissingConsent(cluster, planfile.Consent{}).OnlineOnly; !slices.Equal(got, []string{"tokyo"}) {
+		t.Errorf("consent is needed for %q, want tokyo", got)
 	}
 }

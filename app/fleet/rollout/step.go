@@ -82,7 +82,7 @@ func (s *State) evaluateNextStep(h Health, stableFor time.Duration) stepResult {
 	case a == topology.Revoke:
 		return ev.revoke()
 	case ev.node.Node == 0 && s.Plan.Move.To.HasNode(ev.step.Site):
-		return pause("the node at %s was removed during the rollout: roll back, or abort and plan again", ev.step.Site)
+		return pause("%s", ev.nodeProblem(ev.step.Site))
 	case ev.node.Node == 0:
 		return stepResult{}
 	case actionHandlers[a] == nil:

@@ -60,6 +60,7 @@ connect, import its second copy with "tradepost backup import", and then pass --
 		if err != nil {
 			return err
 		}
+		warnOfRollout(ctx, c, cl)
 		if err := confirmRemoval(c, n, how); err != nil {
 			return err
 		}

@@ -134,3 +134,12 @@ func addPendingNodes(ctx context.Context, c *cli.Env, cl *client.Client, p api.P
 	}
 	return created, nil
 }
+
+// warnOfRollout says what the removal of a node means for a rollout in progress. It ignores errors, which must not
+// prevent the removal.
+func warnOfRollout(ctx context.Context, c *cli.Env, cl *client.Client) {
+	if p, err := cl.Placement().Status(ctx, crm.Consistency{}); err == nil && p.State.Active() {
+		c.Note("Rollout %d is in progress, and pauses if it needs this node. "+
+			"To continue then, run `tradepost plan abort`, and plan and apply again.", p.Serial)
+	}
+}
