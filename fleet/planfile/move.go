@@ -19,6 +19,9 @@ type Move struct {
 	Routes    []Route            `json:"routes"`
 	Notes     []string           `json:"notes,omitempty"` // notes for the operator who applies the plan
 
+	// Kept are the sites whose replicas stay although the plan for a list of offices has none there.
+	Kept []string `json:"kept_replicas,omitempty"`
+
 	// NewOffices are the sites, by name, that get a territory of the same name when the rollout starts. Both are
 	// created if they do not exist.
 	NewOffices map[string]Office `json:"new_sites,omitempty"`

@@ -54,7 +54,7 @@ func (p *Plan) Bind(ctx context.Context, c planfile.Cluster, onlineOnly []string
 	if voters := len(c.Fleet(nil).Masters); voters > p.Options.Masters {
 		return nil, fmt.Errorf("the cluster has %d masters, but the plan has only %d: plan again with --masters %d", voters, p.Options.Masters, voters|1)
 	}
-	sites, notes, err := p.sites(c, onlineOnly)
+	sites, kept, err := p.sites(c, onlineOnly)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,15 @@ func (p *Plan) Bind(ctx context.Context, c planfile.Cluster, onlineOnly []string
 	if err != nil {
 		return nil, err
 	}
-	bound.Move.Notes = append(notes, bound.Move.Notes...)
+	for _, n := range kept {
+		how := "pass --allow-online-only " + n.Site
+		if !p.hasOffice(n.City) {
+			how = fmt.Sprintf("run `tradepost node remove %d`", n.Node)
+		}
+		bound.Move.Kept = append(bound.Move.Kept, n.Site)
+		bound.Move.Notes = append(bound.Move.Notes, fmt.Sprintf("%s (node %d) is not in the plan, "+
+			"but stays so that its office works offline. To remove it, %s.", n.City, n.Node, how))
+	}
 	return bound, bound.SetDigests()
 }
 
@@ -152,10 +160,18 @@ func (p *Plan) plannedSites(c planfile.Cluster) (sites []planner.Site, free []pl
 }
 
 // sites returns a site that must serve for each node that is planned or stays, and one that must not for each node to
-// remove. The notes name the replicas that stay although p does not need them.
-func (p *Plan) sites(c planfile.Cluster, onlineOnly []string) (sites []planner.Site, notes []string, err error) {
+// remove. kept are the replicas that stay although p does not need them.
+func (p *Plan) sites(c planfile.Cluster, onlineOnly []string) (sites []planner.Site, kept []planfile.Node, err error) {
 	sites, free := p.plannedSites(c)
 	for _, n := range free {
+		namesSite := func(name string) bool {
+			site, _ := c.SiteNamed(name, nil) // the consent check reports an unknown name
+			return site == n.Site
+		}
+		stays := !n.Master && (!p.hasOffice(n.City) || !slices.ContainsFunc(onlineOnly, namesSite))
+		if stays {
+			kept = append(kept, n)
+		}
 		if !n.Voter && !p.hasOffice(n.City) {
 			continue
 		}
@@ -163,16 +179,14 @@ func (p *Plan) sites(c planfile.Cluster, onlineOnly []string) (sites []planner.S
 			return nil, nil, fmt.Errorf("cannot tell where master %d is: run `tradepost site update %s --city CITY` (%w)", n.Node, n.Site, err)
 		}
 		s := planner.Site{Name: fmt.Sprintf("%s (node %d)", n.City, n.Node), City: n.City, Node: n.Node, Master: "never"}
-		if n.Master || slices.Contains(onlineOnly, n.Site) {
+		if !stays {
 			s.Never = []string{"*"}
 		} else {
 			s.Must, s.Rent = []string{"*"}, p.Options.NodeCost
-			notes = append(notes, fmt.Sprintf("%s is not in the plan, but stays so that its office works offline. "+
-				"To remove it, pass --allow-online-only %s.", s.Name, n.Site))
 		}
 		sites = append(sites, s)
 	}
-	return sites, notes, nil
+	return sites, kept, nil
 }
 
 // clients returns a client for each office. Where the cluster has several sites with territories in the

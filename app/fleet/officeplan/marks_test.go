@@ -93,6 +93,7 @@ func TestBind_OutcomesAndConsent(t *testing.T) {
 		{marked, fresh, "", "kampala yes customers of kampala; no no customers;hq yes all data", "{[] []}"},
 		{marked, allReplicas, "", "kampala yes customers of kampala;leeds yes customers of leeds;", "{[] []}"},
 		{marked, allReplicas, "leeds", "leeds no no customers", "{[leeds] []}"},
+		{marked, allReplicas, "LEEDS", "leeds no no customers", "{[leeds] []}"},
 		{marked, clusterOf("London Nairobi Kampala", ""), "", "kampala yes customers of kampala;", "{[] []}"},
 		{fiveOffices(), allReplicas, "", "nairobi yes customers of nairobi;", "{[] []}"},
 		{fiveOffices("22", "22"+neighbor), fresh, "", "singapore yes customers of johor-bahru, singapore;", "{[] []}"},

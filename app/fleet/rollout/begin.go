@@ -93,7 +93,16 @@ func (s *State) checkApplicable(p *planfile.Plan, cluster string, h Health, link
 }
 
 // CheckConsent returns an error with code plan_needs_consent that names the sites for which consent is missing.
-func CheckConsent(m *planfile.Move, c planfile.Cluster, given planfile.Consent) error {
+// The error has code invalid if [planfile.Cluster.SiteNamed] does not know a given name.
+func CheckConsent(m *planfile.Move, c planfile.Cluster, given planfile.Consent) (err error) {
+	given.OnlineOnly, given.Masters = slices.Clone(given.OnlineOnly), slices.Clone(given.Masters)
+	for _, names := range [][]string{given.OnlineOnly, given.Masters} {
+		for i, name := range names {
+			if names[i], err = c.SiteNamed(name, m.Outcomes()); err != nil {
+				return err
+			}
+		}
+	}
 	missing := m.MissingConsent(c, given)
 	var effects, flags []string
 	if sites := missing.OnlineOnly; len(sites) > 0 {
@@ -134,7 +143,13 @@ func (s *State) changesSince(m *planfile.Move) (out []string) {
 
 // beginRequest returns the edit that starts a rollout of p, which blocks other rollouts. The edit also
 // creates the records of new sites, so that nodes can join them.
+//
+// A plan without steps only creates its sites, so that the last rollout can still be rolled back. It is recorded only
+// to replace a plan that the cluster has drifted from.
 func (s *State) beginRequest(p *planfile.Plan, next api.RolloutProgress, newID func() crm.RecordID) (crm.Request, error) {
+	if len(p.Steps) == 0 && next.Reverses == 0 && (s.Plan == nil || len(s.Drift()) == 0) {
+		return s.guardedRequest(next.By, "placement.apply", s.newSiteOps(p, newID)...), nil
+	}
 	next.Serial, next.State, next.Steps, next.Digest = s.Serial+1, api.RolloutRunning, len(p.Steps), p.Digest
 	if next.Steps == 0 {
 		next.State, next.EndedAt = api.RolloutDone, next.StartedAt

@@ -234,6 +234,25 @@ func TestNext_ARollbackDoesNotWaitForANodeThatStaysDrained(t *testing.T) {
 	}
 }
 
+func TestCheckConsent_AcceptsSitesAndCities(t *testing.T) {
+	s := newFixture(t)
+	cluster := s.Cluster("c", 1)
+	for site, city := range map[string]string{"east": "Valencia (ES)", "port": "Lima", "center": "Lima"} {
+		cluster.Offices[site] = planfile.Office{City: city}
+	}
+	for names, want := range map[string]string{
+		"MADRID,Hong Kong,valencia,Valencia (ES)": "<nil>",
+		"Tokyo":         "pass --allow-online-only madrid",
+		"madrid,nosuch": `"nosuch" is not a site`,
+		"madrid,Lima":   "several sites; use one of: center, port",
+	} {
+		err := CheckConsent(s.Plan.Move, cluster, planfile.Consent{OnlineOnly: strings.Split(names, ",")})
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %s", names, err, want)
+		}
+	}
+}
+
 func TestVerify(t *testing.T) {
 	s := fixtureWithNewNodes(t)
 	link := func(from string, to uint32, ms float64, at int64) wan.Link {

@@ -153,12 +153,13 @@ func retryIfBusy(try func() error) error {
 func (r *Runner) timestamp() time.Time { return r.Now().UTC().Truncate(time.Second) }
 
 func (r *Runner) begin(ctx context.Context, s *State, p *planfile.Plan, next api.RolloutProgress, o api.RolloutOptions) error {
-	if err := CheckConsent(p.Move, s.Cluster(r.Cluster, 0), o.Consent); err != nil && !o.DryRun {
+	err := CheckConsent(p.Move, s.Cluster(r.Cluster, 0), o.Consent)
+	if err != nil && (!o.DryRun || crm.CodeOf(err) != CodeNeedsConsent) {
 		return err
 	}
 	next.StartedAt, next.HoldSeconds = r.timestamp(), o.Hold.Seconds()
 	req, err := s.beginRequest(p, next, func() crm.RecordID { return crm.NewRecordID(r.Now(), r.Rand) })
-	if err != nil || o.DryRun {
+	if err != nil || o.DryRun || len(req.Ops) == 0 {
 		return err
 	}
 	return r.commit(ctx, req)

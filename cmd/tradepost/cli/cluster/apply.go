@@ -112,6 +112,9 @@ func beginRollout(ctx context.Context, c *cli.Env, api *client.Client, plan *pla
 	}
 	// The masters check this too, but only after the confirmation.
 	refusal := rollout.CheckConsent(plan.Move, cluster, flags.Consent)
+	if crm.CodeOf(refusal) == crm.CodeInvalid {
+		return refusal
+	}
 	if flags.DryRun {
 		c.Note("Dry run: all steps preserve quorum, fault tolerance and data residency. No changes were made.")
 		if refusal != nil {
@@ -122,7 +125,7 @@ func beginRollout(ctx context.Context, c *cli.Env, api *client.Client, plan *pla
 	if refusal != nil {
 		return refusal
 	}
-	if plan.HasChanges && !c.Yes {
+	if (plan.HasChanges || len(plan.Move.NewOffices) > 0) && !c.Yes {
 		showSteps(c.Stderr, plan.Steps)
 		if err := c.Confirm("apply these steps to the cluster"); err != nil {
 			return err
@@ -131,7 +134,23 @@ func beginRollout(ctx context.Context, c *cli.Env, api *client.Client, plan *pla
 	if err := begin(); err != nil {
 		return err
 	}
+	if len(plan.Steps) == 0 {
+		return printNoSteps(ctx, c, api, plan)
+	}
 	return followRollout(ctx, c, api, flags)
+}
+
+// printNoSteps prints the result of applying a plan that changes no node.
+func printNoSteps(ctx context.Context, c *cli.Env, cl *client.Client, plan *planfile.Plan) error {
+	p, err := cl.Placement().Status(ctx, crm.Consistency{})
+	if err != nil {
+		return err
+	}
+	progress, result := p.RolloutProgress, fmt.Sprintf("The current placement is recorded as rollout %d.", p.Serial)
+	if p.Digest != plan.Digest {
+		progress, result = api.RolloutProgress{State: api.RolloutNone}, "No rollout was started."
+	}
+	return c.Print(cli.NewDetail(progress), func(w io.Writer) { fmt.Fprintln(w, "No node needs to change.", result) })
 }
 
 func placementRollback(c *cli.Env) *cobra.Command {

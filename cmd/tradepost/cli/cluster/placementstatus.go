@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -56,7 +57,7 @@ Run this command against a master.`,
 		err = c.Print(cli.NewDetail(s), func(w io.Writer) {
 			showRollouts(w, s.Rollouts, c.Now().Location())
 			fmt.Fprintln(w)
-			showVerifyReport(w, s.RolloutReport, c.Now())
+			showVerifyReport(w, s.RolloutReport, p.Plan.Move.Kept, c.Now())
 		})
 		if err != nil || !detailed || s.OK() {
 			return err
@@ -66,7 +67,7 @@ Run this command against a master.`,
 	return cmd
 }
 
-func showVerifyReport(w io.Writer, r api.RolloutReport, now time.Time) {
+func showVerifyReport(w io.Writer, r api.RolloutReport, kept []string, now time.Time) {
 	formatLatency := func(ms *float64) string {
 		if ms == nil {
 			return ""
@@ -88,7 +89,11 @@ func showVerifyReport(w io.Writer, r api.RolloutReport, now time.Time) {
 	fmt.Fprintln(w)
 	showRolloutProgress(w, r.RolloutProgress)
 	if len(r.Drift) == 0 {
-		fmt.Fprintln(w, "The cluster matches the plan.")
+		except := ""
+		if len(kept) > 0 {
+			except = ", except for the replicas that were kept at " + cli.Sanitize(strings.Join(kept, ", "))
+		}
+		fmt.Fprintf(w, "The cluster matches the plan of rollout %d%s.\n", r.Serial, except)
 	}
 	for _, drift := range r.Drift {
 		fmt.Fprintf(w, "Drift: %s.\n", cli.Sanitize(drift))
