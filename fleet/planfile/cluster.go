@@ -40,6 +40,7 @@ type Office struct {
 	City        string   `json:"city,omitempty"`
 	Territories []string `json:"territories,omitempty"`
 	Home        string   `json:"home,omitempty"`
+	SignInFor   []string `json:"signin_for,omitempty"` // the sites whose users may also sign in here
 }
 
 // A Host says which node and site record of the cluster correspond to a site in a plan. The names can

@@ -65,6 +65,7 @@ func (spec *Spec) addMove(p *solvedPlan, problem *placement.Problem, before, bes
 			delete(m.To.Holds, name)
 		}
 	}
+	noteSignInSites(m, spec.cluster.Offices)
 	noteViolations(m)
 	noteAllMastersReplaced(m)
 	p.Steps, p.Offices = topology.Steps(m.From, m.To), m.Outcomes()

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
@@ -119,11 +121,13 @@ func (spec *Spec) plannedHosts(masters []string) map[string]planfile.Host {
 
 // clientSite returns the name of the client's site in the cluster, or "". A replica can serve only a site with a
 // territory, so it adds one to m.NewOffices if necessary. Head office gets one only for a replica of its own.
+// An office from a list, which has ServedBy, needs a site for its users even if a master serves it.
 func (spec *Spec) clientSite(m *planfile.Move, c Client, servedBy []int) string {
 	name := spec.cluster.FindOffice(c.Name, c.City)
 	atHeadOffice := slices.ContainsFunc(m.To.Masters, func(master string) bool { return spec.site(master).isOfficeOf(c) })
+	needsSite := name == "" && c.ServedBy != "" && !atHeadOffice
 	for _, j := range servedBy {
-		if j < 0 || m.To.HasMaster(spec.Sites[j].Name) || len(spec.cluster.Offices[name].Territories) > 0 {
+		if j < 0 || m.To.HasMaster(spec.Sites[j].Name) && !needsSite || len(spec.cluster.Offices[name].Territories) > 0 {
 			continue
 		}
 		if s := spec.Sites[j]; s.isOfficeOf(c) {
@@ -136,6 +140,25 @@ func (spec *Spec) clientSite(m *planfile.Move, c Client, servedBy []int) string 
 		}
 	}
 	return name
+}
+
+// noteSignInSites says how to let users sign in at another branch that serves them. A rollout does not do this,
+// because that branch then stores their credentials.
+func noteSignInSites(m *planfile.Move, offices map[string]planfile.Office) {
+	guests := map[string][]string{} // by the site that serves them
+	for _, r := range m.Routes {
+		site := m.Hosts[r.After].Site
+		usesBranch := r.Role == string(discovery.Application) && r.Office != "" && !m.To.HasMaster(r.After)
+		if usesBranch && !crm.AdmitsUsersOf(site, offices[site].SignInFor, r.Office) {
+			guests[site] = topology.Union(guests[site], []string{r.Office})
+		}
+	}
+	for _, site := range slices.Sorted(maps.Keys(guests)) {
+		all := topology.Union(offices[site].SignInFor, guests[site])
+		m.Notes = append(m.Notes, fmt.Sprintf("The users of %s work at the masters until %s may store their credentials. "+
+			"After applying the plan, run `tradepost site update %s --signin-for %s`.",
+			strings.Join(guests[site], ", "), site, site, strings.Join(all, ",")))
+	}
 }
 
 // outcomes returns the outcomes of a plan that belongs to no cluster, and so knows clients instead of territories.

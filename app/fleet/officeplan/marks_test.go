@@ -90,7 +90,7 @@ func TestBind_OutcomesAndConsent(t *testing.T) {
 		cluster              planfile.Cluster
 		remove, want, needed string
 	}{
-		{marked, fresh, "", "kampala yes customers of kampala; no no customers;hq yes all data", "{[] []}"},
+		{marked, fresh, "", "kampala yes customers of kampala;leeds no no customers;hq yes all data", "{[] []}"},
 		{marked, allReplicas, "", "kampala yes customers of kampala;leeds yes customers of leeds;", "{[] []}"},
 		{marked, allReplicas, "leeds", "leeds no no customers", "{[leeds] []}"},
 		{marked, allReplicas, "LEEDS", "leeds no no customers", "{[leeds] []}"},
@@ -114,5 +114,23 @@ func TestBind_OutcomesAndConsent(t *testing.T) {
 		if !strings.Contains(got, tc.want) || fmt.Sprint(needed) != tc.needed {
 			t.Errorf("got %s with consent for %v, want %s with %s", got, needed, tc.want, tc.needed)
 		}
+	}
+}
+
+func TestBind_OfficesWithoutANode(t *testing.T) {
+	cluster := clusterOf("London", "Singapore Paris")
+	singapore := cluster.Offices["singapore"]
+	singapore.SignInFor = []string{"paris"}
+	cluster.Offices["singapore"] = singapore
+	bound, err := mustPlan(t, fiveOffices("22", "22"+neighbor), Defaults()).Bind(t.Context(), cluster, nil, time.Time{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := bound.Move
+	if m.NewOffices["leeds"].Home != "leeds" || m.NewOffices["london"].Home != "" || fmt.Sprint(m.Kept) != "[paris]" {
+		t.Errorf("got the new sites %v, and kept %v", m.NewOffices, m.Kept)
+	}
+	if want := "site update singapore --signin-for johor-bahru,paris"; !strings.Contains(fmt.Sprint(m.Notes), want) {
+		t.Errorf("got %q, want %s", m.Notes, want)
 	}
 }

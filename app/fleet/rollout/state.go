@@ -128,7 +128,7 @@ func (s *State) Cluster(id string, leader crm.NodeID) planfile.Cluster {
 	c := planfile.Cluster{ID: id, Serial: s.Serial, Leader: leader, Offices: map[string]planfile.Office{}}
 	c.Territories = slices.Sorted(maps.Keys(s.territories))
 	for name, site := range s.fleet.Sites {
-		c.Offices[name] = planfile.Office{City: site.City, Territories: site.Territories, Home: site.Home}
+		c.Offices[name] = planfile.Office{City: site.City, Territories: site.Territories, Home: site.Home, SignInFor: site.SignInFor}
 	}
 	for _, n := range s.fleet.Nodes {
 		out := planfile.Node{
