@@ -54,6 +54,7 @@ func TestOfficePlan_BadInputWritesNothing(t *testing.T) {
 			"3 problems",
 		}},
 		{good, "--nodes=6", []string{"cannot place 6 nodes"}},
+		{good, "--budget=400", []string{"choose one with --nodes"}},
 		{good, "--masters=2", []string{"must be 1, 3, 5 or 7"}},
 		{good, "--hourly-cost=NaN", []string{"must be greater than 0"}},
 		{good, "--rtt=cluster", []string{"applies only to a placement spec"}},
@@ -66,6 +67,17 @@ func TestOfficePlan_BadInputWritesNothing(t *testing.T) {
 		if r.code != cli.ExitUsage || r.stdout != "" || len(files) != 1 || slices.ContainsFunc(tc.want, unreported) {
 			t.Errorf("%+v: exit %d, files %v\n%s", tc, r.code, files, r.stderr)
 		}
+	}
+}
+
+func TestOfficePlan_ExplainsOnlyWhatItShows(t *testing.T) {
+	t.Parallel()
+	list, _ := writeOfficeList(t, "Office,People,Unreliable\nMadrid,50,non\nValencia (ES),5,Sí\nPorto,5,oui\nLeeds,1,X\n")
+	out := mustRun(t, nil, "plan", list)
+	page := string(readFile(t, strings.TrimSuffix(list, ".csv")+"-plan.html"))
+	wantContains(t, page, `Valencia <span class="muted">ES, unreliable link`)
+	if strings.Contains(out, "~") || strings.Contains(out, "Ignored") {
+		t.Errorf("the output mentions estimates or ignored columns:\n%s", out)
 	}
 }
 

@@ -51,6 +51,9 @@ var columnsByHeader = map[string]column{
 	"url": urlColumn, "urls": urlColumn,
 }
 
+// placeHeaders name the city if no other column does. Otherwise they are the office's own name, which is ignored.
+var placeHeaders = []string{"office", "branch", "location", "site"}
+
 // These match the header or a value of an unknown column that was probably meant as a mark. Ignoring it would give
 // a plan that the user has tried to rule out.
 var (
@@ -144,6 +147,11 @@ func readHeader(cells []string) (columns []column, ignored []string, err error) 
 			return nil, nil, fmt.Errorf("two columns give the %s: remove or rename %q", c, cell)
 		}
 		columns = append(columns, c)
+	}
+	isPlace := func(cell string) bool { return slices.Contains(placeHeaders, crm.FoldText(strings.TrimSpace(cell))) }
+	if i := slices.IndexFunc(cells, isPlace); i >= 0 && !slices.Contains(columns, cityColumn) {
+		columns[i] = cityColumn
+		ignored = slices.DeleteFunc(ignored, func(header string) bool { return header == strconv.Quote(cells[i]) })
 	}
 	if !slices.Contains(columns, cityColumn) || !slices.Contains(columns, peopleColumn) {
 		return nil, nil, fmt.Errorf(`the first line must name the columns "city" and "people", but it has %.40q`, cells[:min(len(cells), 8)])

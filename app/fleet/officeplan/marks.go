@@ -29,10 +29,10 @@ func (m Marks) forbidsMasters() bool { return m.Masters != nil && !*m.Masters }
 // parseMarks returns the marks of a row, and all their mistakes.
 func parseMarks(r row) (m Marks, errs []error) {
 	isYes := func(c column) bool {
-		switch strings.ToLower(r.cells[c]) {
-		case "yes", "y", "true", "1", "x", string(c):
+		switch crm.FoldText(r.cells[c]) {
+		case "yes", "y", "true", "1", "x", "si", "sim", "oui", "ja", "ano", "verdadero", "vrai", "wahr", string(c):
 			return true
-		case "no", "n", "false", "0", "":
+		case "no", "n", "false", "0", "nao", "non", "nein", "nee", "nie", "falso", "faux", "falsch", "-", "":
 		default:
 			errs = append(errs, fmt.Errorf("%s is %q: write yes or no, or leave it empty", c, r.cells[c]))
 		}

@@ -41,6 +41,7 @@ func TestRead_AcceptsSpreadsheets(t *testing.T) {
 		"plain":         "city,people,cost\nMunich,1200,99.5\nSao Paulo,7",
 		"German Excel":  "\ufeffCITY;Country;Head count;Monthly cost (EUR);Manager\r\nMünchen;Deutschland;1.200;99,50 €;Ana\r\n;;;;\r\nsão paulo;BRA;7;;\r\n",
 		"Windows-1252":  "sep=;\nPeople;City;monthly_cost\n1 200;M\xfcnchen;\x8099.5\n7.0;S\xe3o Paulo;\n",
+		"named offices": "Office,City,People,Cost\nMain,Munich,1200,99.5\nSouth,Sao Paulo,7",
 		"UTF-16":        utf16,
 		"quotes":        "\nCity, People, Cost,\n\"Munich, Germany\", \"1,200\", EUR 99.50,\n\"Sao Paulo, BR\",7,,\n",
 		"one city, two": "city,people,cost\nMunich,1000,120\nSao Paulo,7\nMuenchen,200,99.5\n",

@@ -151,6 +151,13 @@ func (o Office) OfflineText() string {
 	return o.Outcome.OfflineText()
 }
 
+// ShortName returns the name without a country code, for display next to the country.
+func (o Office) ShortName() string { return strings.Replace(o.Name, " ("+o.Country+")", "", 1) }
+
+func (p *Plan) showsEstimates() bool {
+	return p.CommitEstimated || slices.ContainsFunc(p.Frontier, func(f Point) bool { return f.MeanEstimated || f.WorstEstimated })
+}
+
 // assumptions states every value that the list did not give, with the flag that changes it.
 func (p *Plan) assumptions(list *List) (out []string) {
 	o, e := p.Options, p.EstimateError
@@ -171,10 +178,14 @@ func (p *Plan) assumptions(list *List) (out []string) {
 		"Working offline is not priced: mark an office as unreliable to give it a replica.")
 	add("A round trip takes 0.3 ms within a city. Between cities, times were measured between data centers in July 2020; office links are usually slower.")
 	if p.EstimatedPairs > 0 {
-		add("Times marked ~ are estimated from distance (%s of %s of cities). "+
+		subject := "Some times that were compared but are not shown"
+		if p.showsEstimates() {
+			subject = "Times marked ~"
+		}
+		add("%s are estimated from distance (%s of %s of cities). "+
 			"On %s measured pairs left out of the fit, the median error is %.1f %% (%.1f ms), "+
 			"and 1 in 10 is off by more than %.0f %%.",
-			FormatAmount(float64(p.EstimatedPairs)), count(p.Pairs, "pair", "pairs"),
+			subject, FormatAmount(float64(p.EstimatedPairs)), count(p.Pairs, "pair", "pairs"),
 			FormatAmount(float64(e.Pairs)), e.MedianPercent, e.MedianMillis, e.P90Percent)
 	}
 	return out

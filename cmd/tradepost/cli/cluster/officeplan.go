@@ -168,7 +168,7 @@ func showOffices(w io.Writer, p *officeplan.Plan) {
 		if roles != "" {
 			amount = officeplan.FormatAmount(cost)
 		}
-		g.Add(o.Name, o.Country, o.People, roles, amount, o.ServedBy, o.RoundTrip(), o.OfflineText(), o.DataText())
+		g.Add(o.ShortName(), o.Country, o.People, roles, amount, o.ServedBy, o.RoundTrip(), o.OfflineText(), o.DataText())
 	}
 	g.Render(w)
 	fmt.Fprintln(w, planfile.OutcomeLegend)

@@ -60,6 +60,13 @@ If FILE is a .json file that --save wrote, the command prints that plan again.`,
 	}
 	p.register(cmd.Flags())
 	offices.register(cmd.Flags())
+	cmd.SetFlagErrorFunc(func(failed *cobra.Command, err error) error {
+		if err.Error() == "unknown flag: --budget" {
+			return cli.UsageError("--budget", "no such flag; the plan for a list shows the cost of each number of nodes, "+
+				"so choose one with --nodes; in a placement spec, set budget")
+		}
+		return cmd.Root().FlagErrorFunc()(failed, err)
+	})
 	cmd.Flags().StringVar(&to, "save", "", "file to save the plan to")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if isSavedPlan(c, args[0]) {
