@@ -3,6 +3,7 @@ package app
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -49,6 +50,9 @@ func setsKey(s *crm.Schema, ops []crm.Op, f *crm.Field, v crm.Value) bool {
 	return slices.ContainsFunc(ops, func(op crm.Op) bool { return op.Entity == target.ID && op.Draft().Value(key.ID).Equal(v) })
 }
 
+// maxListedCodes limits the territory codes in an error.
+const maxListedCodes = 20
+
 // ResolveLookup returns the key that v stands for in a field with a [crm.Field.Lookup], as its record spells it. For
 // any other field, and with an error, it returns v. The error has crm.CodeNotFound if rd sees no such record.
 func ResolveLookup(rd *store.Reader, f *crm.Field, v crm.Value) (crm.Value, error) {
@@ -74,12 +78,16 @@ func ResolveLookup(rd *store.Reader, f *crm.Field, v crm.Value) (crm.Value, erro
 		}
 		keys = append(keys, r.Value(key.ID).Str())
 	}
+	hint := query.Suggest(v.Str(), keys)
 	format := "there is no template named %q; choose an existing one, or create it first%s"
 	switch f.Lookup {
 	case crm.LookupSite:
 		format = "there is no site %q; choose one from Settings > Territories%s"
 	case crm.LookupTerritory:
 		format = "there is no territory %q; use a code from Settings > Territories%s"
+		if slices.Sort(keys); len(keys) > 0 {
+			hint = fmt.Sprintf("; valid codes include %s", strings.Join(keys[:min(len(keys), maxListedCodes)], ", ")) + hint
+		}
 	}
-	return v, &crm.Error{Code: crm.CodeNotFound, Item: f.Name, Message: fmt.Sprintf(format, Truncate(v.Str()), query.Suggest(v.Str(), keys))}
+	return v, &crm.Error{Code: crm.CodeNotFound, Item: f.Name, Message: fmt.Sprintf(format, Truncate(v.Str()), hint)}
 }

@@ -105,6 +105,9 @@ func (r *runner) process(ctx context.Context, items []*item) error {
 			return err
 		}
 		resolveStages(r.mapping.entity, unmerged)
+		if err := r.normalizeLookups(rd, unmerged); err != nil {
+			return err
+		}
 		if err := r.normalizePhones(rd, unmerged); err != nil {
 			return err
 		}

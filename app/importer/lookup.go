@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -138,4 +139,26 @@ func findAll(rd *store.Reader, e *crm.Entity, where *query.Expr, fn func(*crm.Re
 			return nil
 		}
 	}
+}
+
+// normalizeLookups spells territory codes and similar keys as the commit would, so that unchanged rows are recognized
+// and an undo can compare the logged values.
+func (r *runner) normalizeLookups(rd *store.Reader, items []*item) error {
+	for _, f := range r.mapping.entity.Fields {
+		if f.Lookup == "" {
+			continue
+		}
+		for _, it := range items {
+			v := it.draft.values[f]
+			if v.IsNull() || v.Equal(it.existing.value(f)) {
+				continue
+			}
+			key, err := app.ResolveLookup(rd, f, v)
+			if err != nil && crm.CodeOf(err) != crm.CodeNotFound { // the commit reports an unknown key
+				return err
+			}
+			it.draft.values[f] = key
+		}
+	}
+	return nil
 }

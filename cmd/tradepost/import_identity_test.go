@@ -240,3 +240,16 @@ func TestNationalPhoneNumberInFiltersAndLinks(t *testing.T) {
 	importCounting(t, d, api.JobCounts{Created: 1}, "contact", "last_name,account.phone\nCaller,21 234 5678\n")
 	wantExportedRows(t, d, "contact", "last_name", `account.external_id == "P1"`, "Caller")
 }
+
+func TestImport_TerritoryInAnotherCaseIsUnchanged(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	mustRun(t, d, "territory", "add", "lima")
+	importCounting(t, d, api.JobCounts{Created: 1}, "account", "Name,Territory\nQ2,Lima\n")
+	importCounting(t, d, api.JobCounts{Unchanged: 1}, "account", "Name,Territory\nQ2,Lima\n")
+	if out := mustRun(t, d, "undo", "1", "--yes"); out != "reverted: 1 deleted, 0 restored, 0 skipped\n" {
+		t.Errorf("undo printed:\n%s", out)
+	}
+	failed := runImport(t, d, cli.ExitFailed, "account", tempCSV(t, "Name,Territory\nQ3,Valencia\n"))
+	wantContains(t, fmt.Sprint(failed.Failures), "valid codes include", "lima")
+}

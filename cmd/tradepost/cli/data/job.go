@@ -227,7 +227,12 @@ func (output jobOutput) write(w io.Writer) {
 		writeDifferences(w, output.Skipped)
 		return
 	}
-	fmt.Fprintf(w, "\nreverted: %d deleted, %d restored, %d skipped\n", output.Undo.Deleted, output.Undo.Restored, output.Undo.Skipped)
+	fmt.Fprintln(w)
+	output.writeImportUndone(w)
+}
+
+func (output jobOutput) writeImportUndone(w io.Writer) {
+	fmt.Fprintf(w, "reverted: %d deleted, %d restored, %d skipped\n", output.Undo.Deleted, output.Undo.Restored, output.Undo.Skipped)
 	writeSkipped(w, output.Skipped)
 }
 

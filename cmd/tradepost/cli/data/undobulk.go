@@ -72,7 +72,14 @@ func undoJob(ctx context.Context, c *cli.Env, cl *client.Client, number int, dry
 	if job, err = cl.Jobs().Undo(ctx, number); err != nil {
 		return err
 	}
-	return printWhenEnded(ctx, c, cl, job)
+	if job, err = waitForJob(ctx, c, cl, job); err != nil {
+		return err
+	}
+	if job.State != api.JobUndone || job.Undo == nil {
+		return printJob(c, job)
+	}
+	output := jobOutput{cli.SchemaVersion, job}
+	return c.Print(output, output.writeImportUndone)
 }
 
 func undoMassUpdate(ctx context.Context, c *cli.Env, cl *client.Client, id string, dryRun bool) error {
