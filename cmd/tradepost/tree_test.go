@@ -105,7 +105,8 @@ func TestUnknownCommand_SuggestsItsNamesakes(t *testing.T) {
 		"lead convert 1 --account new": "did you mean `tradepost sales lead`?",
 		"job undo 7":                   "did you mean `tradepost undo`?",
 		"record merge":                 "did you mean `tradepost record duplicate merge`?",
-		"record sessions":              "did you mean `tradepost user sessions`?",
+		"channel webhook disable":      "no such command [usage]\n  run `tradepost channel webhook --help`",
+		"user service-account disable": "no such command [usage]\n  run `tradepost user service-account --help`",
 		"record lsit":                  `did you mean "list"?`,
 		"sales list":                   "no such command [usage]",
 	} {

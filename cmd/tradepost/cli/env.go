@@ -280,8 +280,9 @@ func unknownCommandError(group *cobra.Command, name string) error {
 	}
 	suggestion := query.Suggest(name, names)
 	elsewhere := commandsNamed(group, name)
-	if len(elsewhere) == 0 {
-		elsewhere = commandsNamed(group.Root(), name)
+	// The same verb in another group acts on something else, so only a top-level command is suggested.
+	if top, _, err := group.Root().Find([]string{name}); len(elsewhere) == 0 && err == nil && top.HasParent() {
+		elsewhere = []string{top.CommandPath()}
 	}
 	if n := len(elsewhere); n > 0 && n <= maxSuggestions {
 		suggestion = "; did you mean `" + strings.Join(elsewhere, "` or `") + "`?"

@@ -32,7 +32,8 @@ expiration date.
 Service accounts can be changed only on a master. Their API keys work on every node. See
 docs/api/service-accounts.md. To list, change, disable and delete them, use "tradepost record".`,
 		Example: `  tradepost record list service_account
-  tradepost record update service_account erp active=false
+  tradepost record update service_account erp active=false   # disable it
+  tradepost user service-account renew erp                   # enable it again
   tradepost record delete service_account erp`,
 	}, serviceAccountAdd(c), serviceAccountRotate(c), serviceAccountRenew(c))
 }

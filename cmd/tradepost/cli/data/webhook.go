@@ -22,7 +22,9 @@ func webhookCommand(c *cli.Env) *cobra.Command {
 			return cl.Webhooks().Deliveries(ctx, args[0], q)
 		})
 	return cli.CommandGroup(&cobra.Command{Use: "webhook", Short: "Send changes to other systems",
-		Long: "Send a signed HTTP request for each committed change. Run these commands against a master."},
+		Long: "Send a signed HTTP request for each committed change. Run these commands against a master.",
+		Example: `  tradepost channel webhook set billing --enabled=false   # disable it
+  tradepost channel webhook set billing --enabled         # enable it again`},
 		webhookSet(c), webhookList(c),
 		webhookEdit(c, "rotate-secret", "Replace the secret, and sign with both for 24 hours", client.Webhooks.RotateSecret),
 		deliveries, webhookReplay(c), webhookRemove(c))
