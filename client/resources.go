@@ -46,7 +46,10 @@ func (c *Client) Events() Events { return Events{c} }
 func (c *Client) Exports() Exports { return Exports{c} }
 
 // Favorites returns the operations on favorites.
-func (c *Client) Favorites() Favorites { return Favorites{c} }
+func (c *Client) Favorites() Bookmarks { return Bookmarks{c, "favorites"} }
+
+// Follows returns the operations on followed records.
+func (c *Client) Follows() Bookmarks { return Bookmarks{c, "follows"} }
 
 // Files returns the operations on files.
 func (c *Client) Files() Files { return Files{c} }

@@ -56,3 +56,28 @@ func TestDuplicate(t *testing.T) {
 		t.Errorf("dismissed pair is still listed:\n%s", got)
 	}
 }
+
+func TestRecordCommands_AcceptNames(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "name=Pesca Lima")
+	mustRun(t, d, "record", "file", "add", "account", "Pesca Lima", tempCSV(t, "a,b\n"))
+	wantContains(t, mustRun(t, d, "record", "file", "list", "account", "Pesca Lima"), ".csv")
+	for _, entity := range []string{"favorite", "follow"} {
+		mustRun(t, d, "record", "create", entity, "entity=account", "record=Pesca Lima")
+		wantContains(t, mustRun(t, d, "record", "list", entity, "--fields", "user"), "admin")
+	}
+	for _, first := range []string{"Ana", "Ana Maria", "Rui", "Rui"} {
+		mustRun(t, d, "record", "create", "contact", "first_name="+first, "last_name=da Silva")
+	}
+	wantFailure(t, d, "2 records have this full name", "record", "duplicate", "merge", "contact", "Rui da Silva", "Ana da Silva")
+	r := tradepost(t, d, "", "record", "duplicate", "merge", "contact", "Ana da Silva", "Ana Maria da Silva")
+	_, undo, found := strings.Cut(r.stderr, "to undo this, run: tradepost ")
+	if !found {
+		t.Fatalf("the merge offers no undo: %s", r.stderr)
+	}
+	mustRun(t, d, strings.Fields(undo)...)
+	mustRun(t, d, "record", "get", "contact", "Ana da Silva")
+	mustRun(t, d, "record", "create", "lead", "first_name=Eva", "last_name=Ruiz", "company=Pesca")
+	mustRun(t, d, "sales", "lead", "convert", "Eva Ruiz", "--account", "Pesca Lima", "--contact", "new", "--no-opportunity")
+}

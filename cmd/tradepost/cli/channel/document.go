@@ -20,7 +20,7 @@ func pdfCommand(c *cli.Env) *cobra.Command {
 	var language string
 	entities := []string{"quote", "order", "invoice", "credit_note"}
 	cmd := &cobra.Command{
-		Use:       "pdf ENTITY ID",
+		Use:       "pdf ENTITY ID|NUMBER",
 		Short:     "Write a quote, order, invoice or credit note to standard output as a PDF",
 		Args:      cli.WantArgs("ENTITY", "ID"),
 		ValidArgs: entities,
@@ -28,6 +28,9 @@ func pdfCommand(c *cli.Env) *cobra.Command {
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 			if !slices.Contains(entities, args[0]) {
 				return cli.UsageError("ENTITY", "must be quote, order, invoice or credit_note")
+			}
+			if err := cli.ResolveNames(ctx, cl, args[0], args[1:2]); err != nil {
+				return err
 			}
 			pdf, err := cl.Documents().PDF(ctx, args[0], args[1], language)
 			if err == nil {
@@ -111,6 +114,9 @@ func writeLetters(ctx context.Context, c *cli.Env, in api.MailMergeRequest, path
 	if err != nil {
 		return out, err
 	}
+	if err := cli.ResolveNames(ctx, cl, in.Entity, in.Records); err != nil {
+		return out, err
+	}
 	if out, err = cl.Documents().PreviewLetters(ctx, in); err != nil || len(out.Letters) == 0 {
 		return out, err
 	}
@@ -152,7 +158,7 @@ func missingNote(fields []string) string {
 func faxCommand(c *cli.Env) *cobra.Command {
 	var in api.FaxRequest
 	cmd := &cobra.Command{
-		Use:               "fax ENTITY ID",
+		Use:               "fax ENTITY ID|NAME",
 		Short:             "Send a letter or a sales document by fax",
 		Args:              cli.WantArgs("ENTITY", "ID"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
@@ -162,6 +168,9 @@ quote, order, invoice or credit note. To follow the delivery, run "tradepost cha
 	readText := mergeTextFlags(c, cmd)
 	cmd.Flags().StringVar(&in.Number, "number", "", "fax number (default: that of the contact or the account)")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) (err error) {
+		if err := cli.ResolveNames(ctx, cl, args[0], args[1:2]); err != nil {
+			return err
+		}
 		in.Entity, in.Record = args[0], args[1]
 		if in.MergeText, err = readText(); err != nil {
 			return err

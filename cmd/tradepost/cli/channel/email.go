@@ -88,6 +88,9 @@ In HTML, an image with the source cid:NAME shows the attached file with that nam
 			if len(args) == 1 {
 				return in.sendSaved(ctx, c, cl, args[0])
 			}
+			if err := cli.ResolveNames(ctx, cl, args[0], args[1:2]); err != nil {
+				return err
+			}
 			draft, err := in.propose(ctx, cl, args[0], args[1])
 			if err == nil {
 				err = in.complete(c, draft)

@@ -53,7 +53,7 @@ func TestShowVerifyReport_ShowsDrift(t *testing.T) {
 	showVerifyReport(&out, api.RolloutReport{Drift: []string{"hq is down"}, Routes: []api.RolloutRoute{
 		{Client: "faro", Planned: "hq", Served: "porto", Before: new(90.0), Predicted: 10, Measured: new(30.0),
 			Source: "tcp", At: noon.Add(time.Minute)}, // by a clock that is ahead
-		{Client: "beja", Predicted: 5, Finding: api.Unmeasured}}}, noon)
+		{Client: "beja", Predicted: 5, Finding: api.Unmeasured}}}, nil, noon)
 	checkLines(t, &out, "faro hq porto 90.0 ms 10.0 ms 30.0 ms tcp, 0s ago", "beja 5.0 ms unmeasured", "Drift: hq is down.")
 	if strings.Contains(out.String(), "matches the plan") {
 		t.Errorf("got %q despite the drift", &out)

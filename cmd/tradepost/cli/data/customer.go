@@ -38,6 +38,9 @@ contact.`,
 		if err != nil {
 			return err
 		}
+		if err := cli.ResolveNames(cmd.Context(), cl, "contact", args); err != nil {
+			return err
+		}
 		if revoke {
 			if _, err := cl.Records().Patch(cmd.Context(), "contact", args[0], "", api.Fields{"portal": false}, 0); err != nil {
 				return err

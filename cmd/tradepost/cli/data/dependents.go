@@ -19,8 +19,13 @@ func dependentsCommand(c *cli.Env) *cobra.Command {
 use an entity, field, option or record. For a record, also count the records that link to it.`,
 		Example: `  tradepost schema dependents lead --field rating --option hot
   tradepost schema dependents queue --record 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
-		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) (err error) {
 			target.Entity = args[0]
+			if target.Record != "" {
+				if target.Record, err = cli.FindRecord(ctx, cl, target.Entity, target.Record); err != nil {
+					return err
+				}
+			}
 			dependents, err := cl.Schema().Dependents(ctx, target)
 			if err != nil {
 				return err
@@ -35,6 +40,6 @@ use an entity, field, option or record. For a record, also count the records tha
 	}
 	cmd.Flags().StringVar(&target.Field, "field", "", "field of the entity")
 	cmd.Flags().StringVar(&target.Option, "option", "", "option of the field")
-	cmd.Flags().StringVar(&target.Record, "record", "", "ID of a record, such as a user, queue or stage")
+	cmd.Flags().StringVar(&target.Record, "record", "", "ID or name of a record, such as a user, queue or stage")
 	return cmd
 }

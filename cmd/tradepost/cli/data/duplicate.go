@@ -72,15 +72,24 @@ links to SOURCE then point to TARGET, including links that other users create la
 
 To reverse a merge, pass the node and seq that it prints to "tradepost undo", or restore
 SOURCE with "tradepost record restore".`,
-		Example: `  tradepost record duplicate merge account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab --take phone,email`,
+		Example: `  tradepost record duplicate merge account "Acme Ltd" "Acme Limited" --take phone,email`,
 	}
 	cmd.Flags().StringSliceVar(&take, "take", nil, "fields to take from SOURCE instead of TARGET")
 	c.CompleteFlagFromNode(cmd, "take", cli.CompleteFieldNames)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			return api.Duplicates().Merge(ctx, args[0], args[1], args[2], take, w)
+		var merged client.EditResult
+		err := cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (_ client.EditResult, err error) {
+			if err := cli.ResolveNames(ctx, api, args[0], args[1:]); err != nil {
+				return client.EditResult{}, err
+			}
+			merged, err = api.Duplicates().Merge(ctx, args[0], args[1], args[2], take, w)
+			return merged, err
 		})
+		if err == nil {
+			c.Note("to undo this, run: tradepost undo %d %d", merged.Node, merged.Seq)
+		}
+		return err
 	}
 	return cmd
 }
@@ -97,6 +106,9 @@ the dismissal record that this command creates.`,
 		Example: `  tradepost record duplicate dismiss account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+				if err := cli.ResolveNames(ctx, api, args[0], args[1:]); err != nil {
+					return client.EditResult{}, err
+				}
 				return api.Duplicates().Dismiss(ctx, args[0], args[1], args[2], w)
 			})
 		},

@@ -91,7 +91,7 @@ func entityShow(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, e, err := fetchEntity(cmd.Context(), api, args[0])
+			_, e, err := cli.FetchEntity(cmd.Context(), api, args[0])
 			if err != nil {
 				return err
 			}

@@ -23,7 +23,7 @@ restore file FILE".`,
 
 func fileAdd(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:               "add ENTITY ID PATH...",
+		Use:               "add ENTITY ID|NAME PATH...",
 		Short:             "Attach files to a record",
 		Args:              cli.WantArgs("ENTITY", "ID", "PATH..."),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
@@ -32,6 +32,9 @@ func fileAdd(c *cli.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cl, err := c.Client()
 			if err != nil {
+				return err
+			}
+			if err := cli.ResolveNames(cmd.Context(), cl, args[0], args[1:2]); err != nil {
 				return err
 			}
 			var out []api.UploadStatus
@@ -55,7 +58,7 @@ var fileStates = map[string]string{
 
 func fileList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:               "list ENTITY ID",
+		Use:               "list ENTITY ID|NAME",
 		Short:             "List the files of a record, newest first",
 		Args:              cli.WantArgs("ENTITY", "ID"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
@@ -63,6 +66,9 @@ func fileList(c *cli.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
+				return err
+			}
+			if err := cli.ResolveNames(cmd.Context(), api, args[0], args[1:2]); err != nil {
 				return err
 			}
 			files, err := api.Files().List(cmd.Context(), args[0], args[1])
@@ -85,6 +91,9 @@ func fileGet(c *cli.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
+				return err
+			}
+			if err := cli.ResolveNames(cmd.Context(), api, "file", args); err != nil {
 				return err
 			}
 			return api.Files().Download(cmd.Context(), args[0], c.Stdout)

@@ -37,7 +37,7 @@ received, and reports when its history starts.`,
 			if err != nil {
 				return err
 			}
-			id, err := findRecord(cmd.Context(), api, args[0], args[1])
+			id, err := cli.FindRecord(cmd.Context(), api, args[0], args[1])
 			if err != nil {
 				return err
 			}

@@ -36,7 +36,7 @@ func leadConvert(c *cli.Env) *cobra.Command {
 	var req api.ConvertLeadRequest
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "convert ID [FIELD=VALUE...]", Short: "Convert a lead to an account, contact and opportunity", Args: cli.WantArgs("ID", "[FIELD=VALUE...]"),
+		Use: "convert ID|NAME [FIELD=VALUE...]", Short: "Convert a lead to an account, contact and opportunity", Args: cli.WantArgs("ID", "[FIELD=VALUE...]"),
 		Long: `Convert a lead to an account, a contact and an opportunity in one atomic edit. FIELD=VALUE
 arguments set fields of the opportunity.
 
@@ -47,8 +47,8 @@ filled. If two branches convert the same lead, both get the same records.`,
   tradepost sales lead convert 01890f3e-7c5a-7d2b-8e4f-0123456789ab --account 01890f3e-7c5a-7d2b-8e4f-0123456789ac --contact new --no-opportunity`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&req.Account, "account", "", `ID of an existing account to use, or "new"`)
-	f.StringVar(&req.Contact, "contact", "", `ID of an existing contact to use, or "new"`)
+	f.StringVar(&req.Account, "account", "", `ID or name of an existing account to use, or "new"`)
+	f.StringVar(&req.Contact, "contact", "", `ID or name of an existing contact to use, or "new"`)
 	f.BoolVar(&req.NoOpportunity, "no-opportunity", false, "do not create an opportunity")
 	wait.Register(cmd)
 	cli.CompleteFlagChoices(cmd, "account", api.NewRecord)
@@ -70,6 +70,14 @@ func convertLead(ctx context.Context, c *cli.Env, lead string, opportunityArgs [
 	cl, err := c.Client()
 	if err != nil {
 		return err
+	}
+	for entity, ref := range map[string]*string{"lead": &lead, "account": &req.Account, "contact": &req.Contact} {
+		if *ref == "" || *ref == api.NewRecord {
+			continue
+		}
+		if *ref, err = cli.FindRecord(ctx, cl, entity, *ref); err != nil {
+			return err
+		}
 	}
 	if len(opportunityArgs) > 0 {
 		if req.Opportunity, err = parseFields(ctx, c, cl, &jsonFieldsFlag{}, "opportunity", opportunityArgs, nil); err != nil {

@@ -153,7 +153,7 @@ func parseMassUpdate(ctx context.Context, c *cli.Env, cl *client.Client, m *api.
 	if m.Verb != "patch" {
 		return nil
 	}
-	schema, e, err := fetchEntity(ctx, cl, m.Entity)
+	schema, e, err := cli.FetchEntity(ctx, cl, m.Entity)
 	if err != nil {
 		return err
 	}

@@ -28,46 +28,14 @@ func recordCommand(c *cli.Env) *cobra.Command {
 saved_view, saved_report, favorite, campaign, held_email, rule and service_account. Run
 "tradepost schema entity show ENTITY" to list the fields.
 
-The commands get, update, delete and history take a record's ID, or its name or document
-number if only one record has it.`,
+Instead of the ID of a record that is not deleted, you can pass its name or document number
+if only one record has it.`,
 		Example: `  tradepost record create saved_view name="Closing soon" entity=opportunity filter='probability >= 50'
   tradepost record update saved_view "Closing soon" sort=close_date shared=true
   tradepost record delete saved_view "Closing soon"`,
 	}
 	return cli.CommandGroup(group, recordList(c), recordGet(c), recordCreate(c), recordUpdate(c), recordDelete(c),
 		recordRestore(c), recordListDeleted(c), recordHistory(c), recordEvents(c), recordReveal(c))
-}
-
-// findRecord returns the ID of the record that has ref as its ID or title. It fails if several have the title.
-func findRecord(ctx context.Context, cl *client.Client, entity, ref string) (string, error) {
-	if _, err := crm.ParseRecordID(ref); err == nil {
-		return ref, nil
-	}
-	_, e, err := fetchEntity(ctx, cl, entity)
-	if err != nil {
-		return "", err
-	}
-	name := field.Number
-	if f := e.Field(name); f == nil || !f.Unique {
-		name = strings.Join(e.Title, " ")
-	}
-	if f := e.Field(name); f == nil || f.Kind != crm.Text && f.Kind != crm.Email {
-		return "", cli.UsageError(ref, "not a record ID; run `tradepost record list %s` to find it", entity)
-	}
-	record, err := cl.Records().Lookup(ctx, entity, name, ref)
-	return record.ID, err
-}
-
-// fetchEntity returns the node's current schema and the named entity in it.
-func fetchEntity(ctx context.Context, api *client.Client, name string) (*crm.Schema, *crm.Entity, error) {
-	schema, err := api.Schema().Get(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	if e := schema.Entity(name); e != nil {
-		return schema, e, nil
-	}
-	return nil, nil, &crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: "no such entity" + query.Suggest(name, schema.EntityNames())}
 }
 
 func recordList(c *cli.Env) *cobra.Command {
@@ -135,7 +103,7 @@ func listRecords(ctx context.Context, c *cli.Env, entity string, q client.Query,
 	}
 	columns := q.Fields
 	if columns == nil && c.Format == cli.FormatTable {
-		_, e, err := fetchEntity(ctx, cl, entity)
+		_, e, err := cli.FetchEntity(ctx, cl, entity)
 		if err != nil {
 			return err
 		}
@@ -179,7 +147,7 @@ func recordGet(c *cli.Env) *cobra.Command {
 		if c.Format == cli.FormatTable {
 			options.Expand = []string{"*"}
 		}
-		id, err := findRecord(ctx, api, args[0], args[1])
+		id, err := cli.FindRecord(ctx, api, args[0], args[1])
 		if err != nil {
 			return err
 		}
@@ -191,7 +159,7 @@ func recordGet(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		_, e, err := fetchEntity(ctx, api, args[0])
+		_, e, err := cli.FetchEntity(ctx, api, args[0])
 		if err != nil {
 			return err
 		}
@@ -244,7 +212,7 @@ func recordCreate(c *cli.Env) *cobra.Command {
 				return client.EditResult{}, err
 			}
 			warn := prepareDuplicateWarning(ctx, c, api, args[0], fields)
-			created, err := api.Records().Create(ctx, args[0], fields, w)
+			created, err := createRecord(ctx, api, args[0], args[1:], fields, w)
 			if err == nil {
 				warn(created)
 				noteWinOffer(ctx, c, api, created.Item)
@@ -254,6 +222,24 @@ func recordCreate(c *cli.Env) *cobra.Command {
 		})
 	}
 	return cmd
+}
+
+// createRecord creates a record with the fields that were parsed from args. A favorite or follow that only names its
+// target is added to the caller's own list.
+func createRecord(
+	ctx context.Context, cl *client.Client, entity string, args []string, fields api.Fields, w client.Wait,
+) (client.EditResult, error) {
+	list, isBookmark := map[string]client.Bookmarks{"favorite": cl.Favorites(), "follow": cl.Follows()}[entity]
+	target, hasEntity := fields[field.Entity].(crm.Value)
+	ref, hasRecord := fields[field.Record].(crm.Value)
+	if !isBookmark || !hasEntity || !hasRecord || len(args) > 2 {
+		return cl.Records().Create(ctx, entity, fields, w)
+	}
+	id, err := cli.FindRecord(ctx, cl, target.Str(), ref.Str())
+	if err != nil {
+		return client.EditResult{}, err
+	}
+	return list.Add(ctx, target.Str(), id, w)
 }
 
 func recordUpdate(c *cli.Env) *cobra.Command {
@@ -277,7 +263,7 @@ concurrent edits, and defaults to the current version on this node.`,
 	cmd.Flags().StringVar(&baseVersion, "base-version", "", "record version that the edit is based on")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			id, err := findRecord(ctx, api, args[0], args[1])
+			id, err := cli.FindRecord(ctx, api, args[0], args[1])
 			if err != nil {
 				return client.EditResult{}, err
 			}
@@ -322,7 +308,7 @@ func recordDelete(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		id, err := findRecord(cmd.Context(), cl, args[0], args[1])
+		id, err := cli.FindRecord(cmd.Context(), cl, args[0], args[1])
 		if err != nil {
 			return err
 		}
@@ -377,7 +363,7 @@ func parseFields(
 	if len(args) == 0 {
 		return nil, cli.UsageError("FIELD=VALUE", "specify at least one field, such as name=Acme, or pass --json")
 	}
-	schema, e, err := fetchEntity(ctx, cl, entity)
+	schema, e, err := cli.FetchEntity(ctx, cl, entity)
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ type revealOutput struct {
 func recordReveal(c *cli.Env) *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
-		Use:               "reveal ENTITY ID FIELD",
+		Use:               "reveal ENTITY ID|NAME FIELD",
 		Short:             "Show the value of an encrypted field",
 		Args:              cli.WantArgs("ENTITY", "ID", "FIELD"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
@@ -33,6 +33,9 @@ The access and your reason are written to the audit log before the value is show
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, err := c.Client()
 		if err != nil {
+			return err
+		}
+		if err := cli.ResolveNames(cmd.Context(), cl, args[0], args[1:2]); err != nil {
 			return err
 		}
 		value, err := cl.Records().Reveal(cmd.Context(), args[0], args[1], args[2], reason)

@@ -70,6 +70,9 @@ func workflowHistory(c *cli.Env) *cobra.Command {
 			if state+cursor != "" {
 				return cli.UsageError(args[1], "--state and --cursor apply only to the runs of a workflow")
 			}
+			if err := cli.ResolveNames(ctx, cl, args[0], args[1:2]); err != nil {
+				return err
+			}
 			return printRecordRuns(ctx, c, cl, args[0], args[1])
 		}
 		page, err := cl.WorkflowRuns().List(ctx, args[0], state, cursor)
