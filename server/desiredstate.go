@@ -40,7 +40,7 @@ type commandRunner struct {
 	node         *Node
 	drainBlocker atomic.Pointer[string] // what a drain is waiting for
 	restarting   atomic.Bool            // the node stops with ErrRestart or for a reload
-	url          urlRequest             // replicas only
+	url          urlRequest
 
 	// Owned by the goroutine that calls Run:
 	changes       <-chan crm.Change // nil if not subscribed
@@ -132,7 +132,7 @@ func (cr *commandRunner) step(ctx context.Context) error {
 		return cr.drain(ctx)
 	}
 	cr.drainBlocker.Store(nil)
-	if cr.node.replica == nil {
+	if cr.node.env.Hosted {
 		return nil
 	}
 	return cr.url.update(ctx, cr.node, cr.ownRecord, cr.recordVersion)

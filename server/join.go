@@ -51,6 +51,7 @@ func Join(ctx context.Context, s config.Settings, joinString string, env config.
 		id, err = joinNewNode(ctx, s, parsed, env)
 	}
 	if err == nil {
+		urlAddress{&s, &env}.check() // the machine may be shipped to its branch before it first starts
 		fetchWebCert(ctx, s, env)
 	}
 	return id, err

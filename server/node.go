@@ -157,6 +157,7 @@ func openInheriting(s config.Settings, env config.Env, from inherited) (*Node, e
 	n := &Node{id: id, settings: s, env: env, registry: prometheus.NewRegistry()}
 	n.keySync.node, n.keyChecker.node, n.gossipKeys.node, n.fleetSync.node = n, n, n, n
 	n.sealedKeys.Store = from.keys
+	n.problems.add(n.commands.url.problem.Load)
 	if env.ConfigProblem != nil && !env.Hosted {
 		n.problems.add(env.ConfigProblem)
 	}

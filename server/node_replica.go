@@ -27,7 +27,6 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 			return err
 		}
 	}
-	n.problems.add(n.commands.url.problem.Load)
 	n.replica, err = replica.Open(replica.Config{
 		Business:   rule.Business{},
 		Dir:        n.settings.DataPath(),

@@ -31,7 +31,7 @@ func (r *Reloadable) Run(ctx context.Context) error {
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if !r.announced {
+	if r.Announce != nil && !r.announced {
 		wg.Go(func() {
 			link, isSetup := AwaitStartLink(ctx, r.Node)
 			if r.announced = link != ""; r.announced {

@@ -13,10 +13,12 @@ import (
 
 const codeURLUnapproved crm.Code = "url_unapproved"
 
-// A urlRequest asks the masters to approve a replica's URL if it differs from the one in its record.
+// A urlRequest asks the masters to approve a replica's URL if it differs from the one in its record, or if the
+// machine has another IP address. At a master, it only reports the latter.
 type urlRequest struct {
 	problem atomic.Pointer[api.NodeProblem]
 	sentFor crm.Version // of the record, so that a rejected request is not repeated forever
+	applied string      // the approved URL that the node has acted on
 }
 
 // approved returns the URL that stays in use while a request waits, or "" if none does.
@@ -29,15 +31,44 @@ func (u *urlRequest) approved() string {
 
 // update compares the node's record with its settings. Only one goroutine may call it.
 func (u *urlRequest) update(ctx context.Context, n *Node, record discovery.Node, version crm.Version) error {
+	address := urlAddress{&n.settings, &n.env}
 	url := n.settings.NodeURL()
-	if url == "" || url == record.URL {
-		url = ""
-		u.problem.Store(nil)
-	} else {
-		u.problem.Store(&api.NodeProblem{Code: codeURLUnapproved, Params: map[string]string{"url": url, "approved": record.URL},
-			Message: "Head office has not approved this node's URL " + url + ", so links do not lead to it",
-			Remedy:  fmt.Sprintf("Run `tradepost node approve %d` against a master.", record.Node)})
+	approve := fmt.Sprintf("on the Sync status page of head office, or run `tradepost node approve %d` there.", record.Node)
+	var problem *api.NodeProblem
+	switch {
+	case address.check():
+		problem, url = address.lostProblem(), address.replacement()
+		if n.replica != nil && url != "" && url != record.URL {
+			problem.Remedy = "Approve its new URL " + url + " " + approve + " Then tell its users, and reserve the address in DHCP."
+		}
+	case n.replica != nil && url != "" && url != record.URL:
+		problem = &api.NodeProblem{Code: codeURLUnapproved, Params: map[string]string{"url": url, "approved": record.URL},
+			Message: "the node's new URL " + url + " is not approved, so browsers may show a certificate error there",
+			Remedy:  "Approve it " + approve}
 	}
+	if old := u.problem.Swap(problem); problem != nil && (old == nil || old.String() != problem.String()) {
+		n.log().Warn("the node's URL needs attention", "problem", problem.Message, "remedy", problem.Remedy)
+	}
+	if n.replica == nil {
+		return nil
+	}
+	if url != record.URL {
+		u.applied = ""
+		return u.send(ctx, n, record, version, url)
+	}
+	if url != "" && url != u.applied {
+		if url == n.settings.NodeURL() {
+			n.listener.Retry()
+		} else if err := address.adopt(url); err != nil {
+			return err
+		}
+		u.applied = url
+	}
+	return u.send(ctx, n, record, version, "")
+}
+
+// send requests url, or withdraws the request if it is "".
+func (u *urlRequest) send(ctx context.Context, n *Node, record discovery.Node, version crm.Version, url string) error {
 	// A copy of the data directory that is only opened for inspection must not make an edit.
 	if url == record.RequestedURL || version == u.sentFor || !n.replica.Status().Connected {
 		return nil

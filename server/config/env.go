@@ -27,8 +27,9 @@ type Env struct {
 	ListenHTTP   func(addr string) (net.Listener, error)                  // for the HTTP API; nil means real TCP
 	ACMERoots    *x509.CertPool                                           // verify the ACME server; nil means the system's
 
-	LookupHostsFile func(name string) net.IP // the name's address in /etc/hosts, or nil
-	LANAddress      func() (net.IP, error)   // the machine's private IPv4 address
+	LookupHostsFile func(name string) net.IP   // the name's address in /etc/hosts, or nil
+	LANAddress      func() (net.IP, error)     // the machine's private IPv4 address
+	InterfaceAddrs  func() ([]net.Addr, error) // all of the machine's addresses
 
 	// DialOwnURL connects to the server's own reverse proxy. If it is nil, the proxy is not monitored.
 	DialOwnURL func(ctx context.Context, addr string) (net.Conn, error)
@@ -58,6 +59,8 @@ type Env struct {
 
 	// ConfigProblem returns why the last reload was not fully applied, or nil. It is nil if nothing reloads.
 	ConfigProblem func() *api.NodeProblem
+	// Reload asks for the settings to be read again, and does not wait. It is nil if nothing reloads.
+	Reload func()
 
 	Hosted bool         // the node is a master that shares its process with other organizations
 	Quota  api.OrgQuota // limits of a hosted node
@@ -99,6 +102,9 @@ func (e Env) WithDefaults() Env {
 	}
 	if e.LookupHostsFile == nil {
 		e.LookupHostsFile = lookupHostsFile
+	}
+	if e.InterfaceAddrs == nil {
+		e.InterfaceAddrs = net.InterfaceAddrs
 	}
 	if e.LANAddress == nil {
 		e.LANAddress = lanAddress

@@ -9,7 +9,8 @@
 //	gossip.ring           masters: later gossip keys
 //	tokens.json           hashes of the HTTP API's bearer tokens
 //	admin.token           the first bearer token, for the CLI on this machine
-//	start.txt             masters: the setup or sign-in link of the last start
+//	address.txt           the IP address of the URL, if the machine itself has had it
+//	start.txt             the setup or sign-in link of the last start
 //	lease.json            replicas: the offline lease, which limits how long cached permissions are valid
 //	uses.json             when each service account last used this node
 //	crashes               the background work that is running, or that crashes have interrupted

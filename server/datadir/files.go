@@ -109,7 +109,10 @@ func RemoveIfExists(path string) error {
 	return nil
 }
 
-// StartMessageFile holds the link that a master printed when it started, for the command that started its service.
+// AddressFile holds the IP address of the node's URL, if the machine itself has had it.
+const AddressFile = "address.txt"
+
+// StartMessageFile holds the link that a node printed when it started, for the command that started its service.
 const StartMessageFile = "start.txt"
 
 // ClockFile holds the last time that the node knew.

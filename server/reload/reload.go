@@ -64,6 +64,7 @@ type Supervisor struct {
 	cfg     Config // with the settings in effect
 	files   digest // of the files that the service was opened with
 	ports   ports
+	wanted  chan struct{} // the service's own requests to reload
 	problem atomic.Pointer[api.NodeProblem]
 
 	mu      sync.RWMutex // keeps Status from using a closed service
@@ -75,6 +76,7 @@ func Open(cfg Config, open func(config.Env) (Service, error)) (_ *Supervisor, er
 	cfg.Env = cfg.Env.WithDefaults()
 	sv := &Supervisor{cfg: cfg, ports: ports{listen: cfg.Env.ListenHTTP}}
 	sv.cfg.Env.ListenHTTP, sv.cfg.Env.ConfigProblem = sv.ports.open, sv.problem.Load
+	sv.wanted, sv.cfg.Env.Reload = make(chan struct{}, 1), sv.request
 	if sv.service, err = open(sv.cfg.Env); err != nil {
 		return nil, err
 	}
@@ -91,6 +93,13 @@ func (sv *Supervisor) Status(ctx context.Context) (api.Status, error) {
 		return api.Status{NotReady: "reloading"}, nil
 	}
 	return sv.service.Status(ctx)
+}
+
+func (sv *Supervisor) request() {
+	select {
+	case sv.wanted <- struct{}{}:
+	default:
+	}
 }
 
 func (sv *Supervisor) setService(s Service) {
@@ -134,6 +143,7 @@ func (sv *Supervisor) runUntilChange(ctx context.Context) (*change, error) {
 		select {
 		case err := <-done:
 			return nil, err
+		case <-sv.wanted:
 		case <-sv.cfg.Signals:
 			sv.service.Retry()
 		}

@@ -23,6 +23,7 @@ const (
 	CodeOffline          crm.Code = "offline"
 	CodeUnreachable      crm.Code = "unreachable"
 	CodeProxyDown        crm.Code = "proxy_down"
+	CodeAddressLost      crm.Code = "url_address_lost"
 	CodeLagging          crm.Code = "lagging"
 	CodeSyncStalled      crm.Code = "sync_stalled"
 	CodeDataDamaged      crm.Code = "data_damaged"
@@ -83,7 +84,9 @@ func Readiness(h api.Health) (api.ProbeResult, error) {
 
 // ClientBlocker returns the problem because of which discovery must send clients elsewhere, or nil.
 func ClientBlocker(h api.Health) *api.NodeProblem {
-	return first(h, func(p api.NodeProblem) bool { return StateOf(p.Code) == api.Unavailable || p.Code == CodeProxyDown })
+	return first(h, func(p api.NodeProblem) bool {
+		return StateOf(p.Code) == api.Unavailable || p.Code == CodeProxyDown || p.Code == CodeAddressLost
+	})
 }
 
 // RolloutBlocker returns the problem because of which a rollout must give a node no new work, or nil. A rollout itself

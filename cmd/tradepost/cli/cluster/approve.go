@@ -17,8 +17,8 @@ func nodeApprove(c *cli.Env) *cobra.Command {
 		Long: `Approve what a branch has requested. Call the branch first, because a stolen computer can
 make the same requests. Run this command against a master.
 
-After a change of a branch's url setting, approve the URL. Links, discovery and the
-branch's web certificate then use it.
+After a change of a branch's url setting or IP address, approve the URL. Links, discovery
+and the branch's web certificate then use it.
 
 If a branch's certificate has expired, pass the CODE on its sign-in page. The branch
 reconnects within a few minutes, and sends its unsent edits.`,
