@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/replica/internal/upstream"
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -21,6 +22,7 @@ type Status struct {
 	Master    string     `json:"master,omitempty"`     // address of the current or last master
 	LastError string     `json:"last_error,omitempty"` // why there is no session
 	Code      crm.Code   `json:"code,omitempty"`       // code of the last error; fenced and frozen need an operator
+	Err       error      `json:"-"`                    // LastError; it joins the errors of all upstreams
 
 	Transfer Transfer `json:"transfer"`
 
@@ -120,7 +122,7 @@ func (r *Replica) Status() Status {
 		}
 	}
 	if l.lastError != nil {
-		s.LastError, s.Code = l.lastError.Error(), sessionErrorCode(l.lastError)
+		s.Err, s.LastError, s.Code = l.lastError, l.lastError.Error(), sessionErrorCode(l.lastError)
 	}
 	if !l.asOf.IsZero() {
 		s.LagSeconds = max(0, r.cfg.Now().Sub(l.asOf).Seconds())
@@ -143,7 +145,9 @@ func (r *Replica) Status() Status {
 func sessionErrorCode(err error) crm.Code {
 	code := crm.CodeOf(err)
 	_, isNetErr := errors.AsType[net.Error](err)
-	if code == crm.CodeInternal && (isNetErr || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed)) {
+	_, isDialErr := errors.AsType[*peer.DialError](err)
+	isClosed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed)
+	if code == crm.CodeInternal && (isNetErr || isDialErr || isClosed) {
 		return crm.CodeUnavailable
 	}
 	return code

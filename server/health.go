@@ -52,7 +52,7 @@ func (m *healthMonitor) own() api.Health {
 		s.Damaged, s.RepairStuck, s.JournalCorrupt = len(r.Diverged) > 0 || r.Corruption != "", r.RepairStuck, r.JournalCorrupt
 		s.SyncFailed = r.SyncFailed
 		if !r.Connected {
-			s.Refusal = r.Code
+			s.Refusal, s.ConnectErr = r.Code, r.Err
 		}
 	}
 	return health.OfSelf(s)

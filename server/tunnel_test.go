@@ -3,10 +3,12 @@ package server_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
 	"net"
+	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
@@ -16,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -143,6 +146,26 @@ func TestJoinSettings_KeepTheProxyOfTheEnvironment(t *testing.T) {
 		t.Setenv("NO_PROXY", noProxy)
 		if s, err := server.JoinSettings(servertest.Settings(t), token, servertest.Env()); err != nil || s.Proxy != want {
 			t.Errorf("with NO_PROXY=%s, the proxy is %q: %v", noProxy, s.Proxy, err)
+		}
+	}
+}
+
+func TestOffline_NamesTheProxyAndItsFileOnce(t *testing.T) {
+	t.Parallel()
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusProxyAuthRequired)
+	}))
+	defer proxy.Close()
+	s := servertest.Settings(t)
+	s.Proxy = "ana:s3cret@" + proxy.Listener.Addr().String()
+	d := datadir.Identity{Node: 4}.Dialer(s, config.Env{}.WithDefaults().Dial)
+	_, first := d.Dial(t.Context(), "https://hq1.example.com")
+	_, second := d.Dial(t.Context(), "https://hq2.example.com")
+	self := health.Self{Sync: api.SyncStatus{State: api.SyncOffline}, ConnectErr: errors.Join(first, second)}
+	got := health.OfSelf(self).Problems[0].String()
+	for text, want := range map[string]int{"rejected": 1, s.Path(config.FileName): 1, "firewall": 0, "HTTPS_PROXY": 0, "s3cret": 0} {
+		if strings.Count(got, text) != want {
+			t.Errorf("got %q, want %q %d times", got, text, want)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/flow"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 )
 
 // An attempt is a TCP connection to one of a master's two ports. It implements peer.Attempt.
@@ -56,11 +57,17 @@ func (a *attempt) dial(ctx context.Context) error {
 	case web.conn != nil:
 		a.Conn, a.way = web.conn, tunneled
 	case a.before.working == direct:
-		return fmt.Errorf("%w; through %s: %s", port.err, a.to.url, web.err.Error())
+		return a.withWebError(port.err)
 	default:
 		return fmt.Errorf("%s; through %s: %w", port.err.Error(), a.to.url, web.err)
 	}
 	return nil
+}
+
+// withWebError adds the text and the fix of a.webErr to an error of the sync port.
+func (a *attempt) withWebError(err error) error {
+	web, _ := errors.AsType[*peer.DialError](a.webErr) // dialWeb returns no other kind
+	return withFix(fmt.Errorf("%w; through %s: %s", err, a.to.url, web.Err.Error()), web.Fix)
 }
 
 // race dials the sync port, and after a failure or a head start also the web port, as in RFC 8305.
@@ -100,7 +107,7 @@ func (a *attempt) NetConn() net.Conn { return a.Conn }
 func (a *attempt) Handshake(ctx context.Context, watched net.Conn, authenticate func(net.Conn) error) (again bool, err error) {
 	if a.way == direct {
 		if err = a.openDirect(ctx, watched, authenticate); err != nil && a.webErr != nil {
-			err = fmt.Errorf("%w; through %s: %s", err, a.to.url, a.webErr.Error())
+			err = a.withWebError(err)
 		}
 	} else if err = a.openTunnel(ctx, watched, authenticate); err != nil {
 		err = fmt.Errorf("through %s: %w", a.to.url, err)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"maps"
 	"net"
 	"net/url"
@@ -29,6 +28,9 @@ const (
 
 // A Dialer connects to the sync port of a master, or else to its URL. It is safe for concurrent use.
 type Dialer struct {
+	// ProxySetting ends the errors that advise a change of the proxy. Set it before the first use.
+	ProxySetting string
+
 	dial     peer.DialFunc
 	proxy    string
 	sessions tls.ClientSessionCache
@@ -47,7 +49,7 @@ type endpoint struct{ addr, url string }
 // proxy is empty, [EnvironmentProxy] applies.
 func NewDialer(dial peer.DialFunc, proxy string, urls map[string]string) *Dialer {
 	return &Dialer{dial: dial, proxy: proxy, sessions: tls.NewLRUClientSessionCache(0), urls: urls,
-		routes: map[endpoint]route{}, tunnels: map[*attempt]time.Time{}}
+		routes: map[endpoint]route{}, tunnels: map[*attempt]time.Time{}, ProxySetting: "HTTPS_PROXY"}
 }
 
 // Dial connects to addr, which is host:port or a master's URL. For a master with a URL, the connection is a
@@ -73,7 +75,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 // dialWeb opens a TCP connection to the host of u, through the proxy if there is one.
 func (d *Dialer) dialWeb(ctx context.Context, u *url.URL) (net.Conn, error) {
 	if proxy := cmp.Or(d.proxy, EnvironmentProxy(u.String())); proxy != "" {
-		c, err := dialProxy(ctx, d.dial, proxy, hostPort(u))
+		c, err := d.dialProxy(ctx, proxy, hostPort(u))
 		if err != nil {
 			return nil, proxyError{err}
 		}
@@ -83,12 +85,14 @@ func (d *Dialer) dialWeb(ctx context.Context, u *url.URL) (net.Conn, error) {
 	if err == nil {
 		return c, nil
 	}
-	check := "that the master is running, that DNS has its address, and that the firewall allows that port"
+	check := "the network, that the master is running, that DNS has its address, and that the firewall allows that port"
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
-		check = "the DNS record of " + u.Hostname() + " and this machine's DNS server"
+		check = "the DNS record of " + u.Hostname() + ", this machine's DNS server and the network"
 	}
-	return nil, fmt.Errorf("%w; check %s; if this network needs a proxy, set %s", err, check, proxySetting)
+	return nil, withFix(err, "check "+check+"; if this network needs a proxy, set "+d.ProxySetting)
 }
+
+func withFix(err error, fix string) error { return &peer.DialError{Err: err, Fix: fix} }
 
 // TunnelURL returns the URL through which a connection to addr is open, or "" if there is none.
 func (d *Dialer) TunnelURL(addr string) string {

@@ -19,9 +19,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/peer"
 )
 
-// proxySetting says where to correct the proxy.
-const proxySetting = "HTTPS_PROXY, or the setting `proxy` of a node that has joined"
-
 // A proxyError is a failure to get a connection from a proxy. It never contains the credentials.
 type proxyError struct{ error }
 
@@ -62,16 +59,17 @@ func hostPort(u *url.URL) string {
 }
 
 // dialProxy connects to addr with CONNECT (RFC 9110, 9.3.6). The proxy resolves the name.
-func dialProxy(ctx context.Context, dial peer.DialFunc, proxyURL, addr string) (net.Conn, error) {
+func (d *Dialer) dialProxy(ctx context.Context, proxyURL, addr string) (net.Conn, error) {
 	proxy, err := ParseProxy(proxyURL)
 	if err != nil {
-		return nil, fmt.Errorf("%w; correct %s", err, proxySetting)
+		return nil, withFix(err, "correct "+d.ProxySetting)
 	}
 	ctx, cancel := context.WithTimeout(ctx, peer.Timeout)
 	defer cancel()
-	socket, err := dial(ctx, hostPort(proxy))
+	socket, err := d.dial(ctx, hostPort(proxy))
 	if err != nil {
-		return nil, fmt.Errorf("cannot reach the proxy %s (%w); check that it is running, and its address in %s", proxy.Host, err, proxySetting)
+		return nil, withFix(fmt.Errorf("cannot reach the proxy %s (%w)", proxy.Host, err),
+			"check that it is running, or correct its address in "+d.ProxySetting)
 	}
 	c := socket
 	if proxy.Scheme == "https" { // this certificate is verified, because the proxy receives a password
@@ -93,22 +91,26 @@ func dialProxy(ctx context.Context, dial peer.DialFunc, proxyURL, addr string) (
 	}
 	socket.Close()
 	if err != nil {
-		return nil, fmt.Errorf("the proxy %s did not respond (%w); check that it is an HTTP proxy, and can reach %s", proxy.Host, err, addr)
+		return nil, withFix(fmt.Errorf("the proxy %s did not respond (%w)", proxy.Host, err),
+			"check that it is an HTTP proxy, and can reach "+addr)
 	}
-	return nil, fmt.Errorf("the proxy %s responded with HTTP %d: %s", proxy.Host, resp.StatusCode, proxyAdvice(resp.StatusCode, proxy, addr))
+	return nil, d.proxyRefusal(resp.StatusCode, proxy, addr)
 }
 
-func proxyAdvice(status int, proxy *url.URL, addr string) string {
+func (d *Dialer) proxyRefusal(status int, proxy *url.URL, addr string) error {
+	cause, fix := "it cannot reach "+addr, "check the DNS record of that name, and that the master is running"
 	needsLogin := status == http.StatusProxyAuthRequired || status == http.StatusUnauthorized // tinyproxy sends both
 	switch {
 	case needsLogin && proxy.User == nil:
-		return fmt.Sprintf("it needs a user name and password; put %s://USER:PASSWORD@%s in %s", proxy.Scheme, proxy.Host, proxySetting)
+		cause = "it needs a user name and password"
+		fix = fmt.Sprintf("put %s://USER:PASSWORD@%s in %s", proxy.Scheme, proxy.Host, d.ProxySetting)
 	case needsLogin:
-		return "it rejected the user name or password, or does not accept Basic authentication; correct them in " + proxySetting
+		cause = "it rejected the user name or password, or does not accept Basic authentication"
+		fix = "correct the user name and password in " + d.ProxySetting
 	case status < http.StatusInternalServerError:
-		return "ask its administrator to allow CONNECT to " + addr
+		cause, fix = "it refused the connection", "ask its administrator to allow CONNECT to "+addr
 	}
-	return fmt.Sprintf("it cannot reach %s; check the DNS record of that name, and that the master is running", addr)
+	return withFix(fmt.Errorf("the proxy %s responded with HTTP %d: %s", proxy.Host, status, cause), fix)
 }
 
 // maxHeaderBytes limits a response's header.

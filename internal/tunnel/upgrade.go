@@ -45,24 +45,26 @@ func upgrade(ctx context.Context, t *transport, master *url.URL, addr string) (*
 		return newConn(ws, t, maxClientMessage), nil
 	}
 	if resp != nil {
-		return nil, fmt.Errorf("the server responded with HTTP %d: %s", resp.StatusCode, upgradeAdvice(resp.StatusCode))
+		cause, fix := upgradeAdvice(resp.StatusCode)
+		return nil, withFix(fmt.Errorf("%s responded with HTTP %d: %s", master, resp.StatusCode, cause), fix)
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		err = e.Err
 	}
-	return nil, fmt.Errorf("%w; check that this URL leads to a master, and that the firewall allows HTTPS to it", err)
+	return nil, withFix(err, "check that "+master.String()+" leads to a master, and that the firewall allows HTTPS to it")
 }
 
-func upgradeAdvice(status int) string {
+func upgradeAdvice(status int) (cause, fix string) {
 	switch {
 	case status == http.StatusUpgradeRequired || status == http.StatusBadRequest || status == http.StatusSwitchingProtocols:
-		return "a proxy does not forward WebSockets; make it use HTTP/1.1 and pass the Upgrade and Connection headers for " + Path
+		return "a proxy does not forward WebSockets", "make it use HTTP/1.1 and pass the Upgrade and Connection headers for " + Path
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
-		return "make every proxy allow WebSockets to " + Path + " without a sign-in, and check that the URL opens in a browser"
+		return "access is denied",
+			"make every proxy allow WebSockets to " + Path + " without a sign-in, and check that the URL opens in a browser"
 	case status == http.StatusTooManyRequests || status >= http.StatusInternalServerError:
-		return "the master is busy or down; check that it is running, and that its reverse proxy can reach it"
+		return "the master is busy or down", "check that it is running, and that its reverse proxy can reach it"
 	}
-	return "it is not a master; check the DNS record of this name, and that a reverse proxy forwards " + Path
+	return "it is not a master", "check the DNS record of this name, and that a reverse proxy forwards " + Path
 }
 
 // An upgrader is an [http.RoundTripper] for one request on an open connection.

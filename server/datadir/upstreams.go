@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -34,7 +35,14 @@ func (id Identity) Dialer(s config.Settings, dial peer.DialFunc) *tunnel.Dialer 
 		}
 		return dial(ctx, addr)
 	}
-	return tunnel.NewDialer(dialOthers, s.Proxy, id.MasterURLs)
+	d := tunnel.NewDialer(dialOthers, s.Proxy, id.MasterURLs)
+	setting := "`proxy` in " + absolute(cmp.Or(s.ExtraFile, s.Path(config.FileName))) // it overrides HTTPS_PROXY
+	if id.Node != 0 {
+		d.ProxySetting = setting + ", and then run `systemctl reload tradepost` or send SIGHUP"
+	} else if stored, err := config.Load(s.Dir, s.ExtraFile); err == nil && stored.Proxy != "" {
+		d.ProxySetting = setting
+	}
+	return d
 }
 
 // isOwnPort reports whether addr is a loopback address of a listener on all interfaces.

@@ -219,6 +219,9 @@ func (m Machine) checkLink(ctx context.Context, address string) Finding {
 	if err == nil {
 		url, err = tunnel.Check(ctx, conn)
 	}
+	if e, ok := errors.AsType[*peer.DialError](err); ok {
+		return Finding{check, Failure, e.Err.Error(), health.RemedyOf(e)}
+	}
 	if err != nil {
 		return Finding{check, Failure, err.Error(), "Check that the master is running and that the firewall allows connections from this machine to that port."}
 	}

@@ -40,6 +40,7 @@ type Self struct {
 	// Only at a replica:
 	Sync           api.SyncStatus
 	Refusal        crm.Code // why it has no session
+	ConnectErr     error    // of its last attempt, joined for all upstreams
 	Lease          *api.LeaseStatus
 	Damaged        bool // its records differ from the masters'
 	RepairStuck    bool
@@ -191,9 +192,7 @@ func stalled(s api.SyncStatus) []api.NodeProblem {
 func (s Self) sync() []api.NodeProblem {
 	switch {
 	case s.Sync.State == api.SyncOffline:
-		return warning(CodeOffline, "the node has no connection to the masters",
-			"Check the WAN connection and the masters' firewall. "+
-				"If a provider hosts your organization, ask whether it is suspended.")
+		return offline(s.ConnectErr)
 	case s.Sync.State == api.SyncStalled:
 		return stalled(s.Sync)
 	case s.Lag > maxLag && s.NotReady == nil:

@@ -152,6 +152,9 @@ func runningFindings(ctx context.Context, c *cli.Env, s config.Settings, m *pref
 			}
 		}
 	}
+	if r := status.ReplicaStatus; r != nil && r.Sync.State == api.SyncOffline { // its problem has the cause
+		m.Masters, m.Peers = nil, nil
+	}
 	if status.MasterStatus == nil {
 		return findings, nil
 	}

@@ -65,9 +65,6 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 	for _, p := range s.Problems {
 		problems = append(problems, preflight.FindingOf(p))
 	}
-	if r := s.ReplicaStatus; r != nil && r.Sync.State == api.SyncOffline && r.LastError != "" {
-		problems = append(problems, preflight.Finding{Check: "last connection attempt", Severity: preflight.Warning, Detail: r.LastError})
-	}
 	summary := preflight.Finding{Check: "node", Severity: preflight.WorstSeverity(problems),
 		Detail: fmt.Sprintf("%s at %s is %s", s.Role, s.Site, s.Health)}
 	return slices.Concat([]preflight.Finding{summary}, problems, mailFindings(s), setupFindings(s, now))

@@ -10,8 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func statusCommand(c *cli.Env) *cobra.Command {
@@ -196,6 +198,8 @@ func formatLeaderContact(raft string) string {
 	return d.Round(time.Millisecond).String() + " ago"
 }
 
+func hasProblem(s api.Status, code crm.Code) bool { return api.Health{Problems: s.Problems}.Has(code) }
+
 func addReplicaRows(g *cli.Grid, s api.Status, now time.Time) {
 	g.Add("sync", formatSync(s.Sync))
 	g.Add("connection", formatConnection(s.ReplicaStatus))
@@ -208,10 +212,10 @@ func addReplicaRows(g *cli.Grid, s api.Status, now time.Time) {
 	if s.Relay != nil {
 		g.Add("relay", formatRelay(s.Relay))
 	}
-	if s.LastError != "" {
+	if s.LastError != "" && !hasProblem(s, health.CodeOffline) {
 		g.Add("last error", strings.ReplaceAll(s.LastError, "\n", "; ")+" ["+string(s.Code)+"]")
 	}
-	if slices.ContainsFunc(s.Problems, func(p api.NodeProblem) bool { return p.Code == api.CodeCopySameDisk }) {
+	if hasProblem(s, api.CodeCopySameDisk) {
 		g.Add("second copy", fmt.Sprintf("not working: no second disk (%s on this computer's own disk)", s.SecondCopy))
 	} else if s.SecondCopy != "" {
 		g.Add("second copy", s.SecondCopy)
