@@ -27,6 +27,7 @@ const (
 type keyChecker struct {
 	node   *Node
 	report atomic.Pointer[fieldcrypt.Report] // of the last check; nil before the first
+	unused atomic.Bool                       // the last check found no encrypted value
 }
 
 // Run repeats the check until ctx ends: at once if the keys have changed, and after a pause if the data has.
@@ -79,10 +80,13 @@ func (k *keyChecker) dataPosition() dataPosition {
 // to verify; its status reports that state separately.
 func (k *keyChecker) verify(ctx context.Context, ring *fieldcrypt.Ring) (fieldcrypt.Report, error) {
 	n := k.node
-	if n.replica != nil && ring.Empty() && n.upstreamAddr() == "" {
+	awaitsKeys := n.replica != nil && ring.Empty() && n.upstreamAddr() == ""
+	report, err := privacy.VerifyEncrypted(ctx, n.backend().Read, ring)
+	k.unused.Store(err == nil && report.Decrypted+report.Unreadable() == 0)
+	if awaitsKeys {
 		return fieldcrypt.Report{}, nil
 	}
-	return privacy.VerifyEncrypted(ctx, n.backend().Read, ring)
+	return report, err
 }
 
 // fillStatus adds the result of the last check to s.

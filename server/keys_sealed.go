@@ -113,10 +113,19 @@ func (k *sealedKeys) purge(ctx context.Context) error {
 func (k *sealedKeys) problem() *api.NodeProblem {
 	switch {
 	case k.Locked():
-		p := &api.NodeProblem{Code: keystore.CodeLocked, Blocking: true,
+		p := &api.NodeProblem{Code: keystore.CodeLocked, Blocking: !k.node.keyChecker.unused.Load(),
 			Message: "the keys are locked since a restart, so encrypted fields and authenticator app codes may not work",
 			Remedy:  "Ask a site manager to sign in with their password, or open " + httpapi.UnlockPath + " to enter an unlock key."}
-		if k.Status().TPMFailed {
+		if !p.Blocking {
+			p.Message = "the keys are locked since a restart, so encrypted fields cannot be filled in; no stored value is affected"
+		}
+		status := k.Status()
+		if status.Passwords == 0 {
+			p.Params = map[string]string{"managers": "none"}
+			p.Remedy = "They unlock when the node reconnects, or with an unlock key from head office at " + httpapi.UnlockPath +
+				". For next time, give a user of this site the role manager."
+		}
+		if status.TPMFailed {
 			p.Message += "; the TPM failed, or was cleared or replaced"
 		}
 		return p

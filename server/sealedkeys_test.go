@@ -11,9 +11,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -509,4 +511,23 @@ func TestSealedKeys_TPM(t *testing.T) {
 	other.kill()
 	branch.Restart(t)
 	wantManualUnlock()
+}
+
+func TestOfflineRestart_BlocksOnlyWithEncryptedValues(t *testing.T) {
+	for want, fields := range map[bool]api.Fields{false: {"name": "Ash"}, true: {"name": "Ash", "tax_id": "1"}} {
+		servertest.InVirtualTime(t, func(t *testing.T) {
+			_, branch := newPairWithURLs(t)
+			servertest.Eventually(t, branch.Keys().CheckCanEncrypt)
+			branch.Create(t, "account", fields)
+			branch.Disconnect(t)
+			branch.Restart(t)
+			synctest.Wait()
+			status, err := branch.Status(t.Context())
+			must(t, err)
+			i := slices.IndexFunc(status.Problems, func(p api.NodeProblem) bool { return p.Code == keystore.CodeLocked })
+			if i < 0 || status.Problems[i].Blocking != want || strings.Contains(status.Problems[i].Remedy, "Ask a site manager") {
+				t.Errorf("got %#v, want blocking %t and no advice to ask a manager", status.Problems, want)
+			}
+		})
+	}
 }

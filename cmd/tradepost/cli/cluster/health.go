@@ -70,14 +70,22 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 	return slices.Concat([]preflight.Finding{summary}, problems, mailFindings(s), setupFindings(s, now))
 }
 
+// lacksKeys reports whether a node has no field encryption keys, not even locked ones.
+func lacksKeys(s api.Status) bool {
+	return !s.FieldEncryption && s.Role != api.RoleHost && (s.ReplicaStatus == nil || !s.SealedKeys.Locked)
+}
+
 func setupFindings(s api.Status, now time.Time) (out []preflight.Finding) {
 	warnIf := func(condition bool, check, detail, remedy string) {
 		if condition && s.Ready {
 			out = append(out, preflight.Finding{Check: check, Severity: preflight.Warning, Detail: detail, Remedy: remedy})
 		}
 	}
-	warnIf(!s.FieldEncryption && s.Role != api.RoleHost, "encrypted fields", "no encryption keys, so values cannot be entered or revealed",
-		"Nodes get the keys from a master. On a restored master, run tradepost backup restore --keys-only.")
+	keysRemedy := "The node gets the keys when it connects to a master that has them."
+	if s.MasterStatus != nil {
+		keysRemedy += " On a restored master, run tradepost backup restore --keys-only."
+	}
+	warnIf(lacksKeys(s), "encrypted fields", "no encryption keys, so values cannot be entered or revealed", keysRemedy)
 	if r := s.ReplicaStatus; r != nil {
 		offset := time.Duration(r.OffsetMillis) * time.Millisecond
 		warnIf(offset.Abs() > clockOffsetWarnThreshold, "clock", "offset from the masters is "+offset.String(),

@@ -92,7 +92,7 @@ func statusGrid(status clusterStatus, now time.Time) *cli.Grid {
 		g.Add("fix", p.Remedy)
 	}
 	addNodeRows(g, status)
-	if !s.FieldEncryption {
+	if lacksKeys(s) {
 		g.Add("encrypted fields", "no keys yet: values cannot be entered or revealed until this node creates the keys (new cluster) or receives them")
 	}
 	if s.ReplicaStatus != nil && s.SealedKeys != (api.SealedKeys{}) {

@@ -112,5 +112,6 @@ const NextSteps = ({ node: { url } }: { node: FleetNode }) => (
     {url && <Anchor href={url}>{url}</Anchor>}
     {url?.startsWith("https:") && <Anchor href="/web-ca">{i18n.t("If browsers warn about its certificate")}</Anchor>}
     <AnchorLink to="/admin/users">{i18n.t("Invite its users")}</AnchorLink>
+    <Text size="sm">{i18n.t("Make one of them a manager, who can unlock the server after an offline restart.")}</Text>
   </Group>
 );
