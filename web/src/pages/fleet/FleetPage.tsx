@@ -6,6 +6,7 @@ import { type FleetNode, useFleet } from "../../api/fleet";
 import { useStatus } from "../../api/hooks";
 import { formatTrafficToday, progressRows } from "../../shell/syncProgress";
 import { pendingChanges } from "../../shell/syncStatus";
+import { CodeSpans } from "../../ui/CodeSpans";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { numberLocale } from "../../ui/format";
 import { lazy } from "../../ui/lazy";
@@ -18,7 +19,7 @@ import { distinctName, formatAge, healthOf, isOffline } from "./health";
 const WorldMap = lazy(() => import("./WorldMap").then((m) => ({ default: m.WorldMap })));
 const UnlockKey = lazy(() => import("./UnlockKey").then((m) => ({ default: m.UnlockKey })));
 const ImportCopy = lazy(() => import("./ImportCopy").then((m) => ({ default: m.ImportCopy })));
-const Enrollment = lazy(() => import("./Enrollment").then((m) => ({ default: m.Enrollment })));
+const Approval = lazy(() => import("./Approval").then((m) => ({ default: m.Approval })));
 const Placement = lazy(() => import("./Placement").then((m) => ({ default: m.Placement })));
 
 const severityOrder = ["red", "yellow", "gray", "green"];
@@ -50,7 +51,7 @@ export function FleetPage() {
       <ErrorAlert error={fleet.error} />
       {currentNode && <div role="status">{fleetSummary(nodes, currentNode, pending)}</div>}
       <Suspense>
-        {isAdmin && nodes.map((n) => n.enrollment && <Enrollment key={n.id} node={n} code={n.enrollment.code} />)}
+        {isAdmin && nodes.map((n) => (n.enrollment || n.requested_url) && <Approval key={n.id} node={n} />)}
       </Suspense>
       {nodes.length > 0 && (
         <Suspense fallback={<AspectRatio ratio={960 / 395} />}>
@@ -128,7 +129,7 @@ function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
           </Badge>
           {health.advice && (
             <Text size="xs" mt={2}>
-              {health.advice}
+              <CodeSpans text={health.advice} />
             </Text>
           )}
           {progressRows(n.sync).map(([label, value]) => (

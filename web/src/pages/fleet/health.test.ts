@@ -36,3 +36,8 @@ test("the nodes of one site have distinct names", () => {
   const nodes = ["hq1", "crm", "crm"].map((host, i) => ({ ...node("healthy", ""), node: i, url: `https://${host}` }));
   expect(nodes.map((n) => distinctName(n, nodes))).toEqual(["hq1", "#1", "#2"]);
 });
+
+test.each(["url_unapproved", "url_address_lost"])("%s waits for an approval", (code) => {
+  const moved = { ...node("degraded", code), requested_url: "https://192.168.1.11" };
+  expect(healthOf(moved).text).toBe("Waiting for approval of its new address");
+});

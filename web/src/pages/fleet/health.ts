@@ -116,6 +116,7 @@ function describeProblem(problem: NodeProblem, n: FleetNode, now: number): Descr
   if (problem.code === "data_damaged" && !problem.blocking) {
     return [i18n.t("Repairing records that differ from head office"), i18n.t("No action is needed.")];
   }
+  if (problem.code.startsWith("url_") && n.requested_url) return [i18n.t("Waiting for approval of its new address")];
   if (problem.code.startsWith("second_copy")) {
     return [i18n.t("The second copy needs attention"), i18n.t("The app at that site shows what to do.")];
   }

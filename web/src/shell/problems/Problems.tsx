@@ -3,6 +3,7 @@ import { Alert } from "@mantine/core";
 import type { ComponentType } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
 import type { NodeProblem, Status } from "../../api/types";
+import { CodeSpans } from "../../ui/CodeSpans";
 import { AuditNotSent } from "./AuditNotSent";
 import { NodeCertificate, WebCertificate } from "./Certificate";
 import { KeysLocked, KeysNotSaved } from "./Keys";
@@ -11,6 +12,8 @@ import { MailBanner } from "./MailBanner";
 import { Removed } from "./Removed";
 import { OtherCopyProblem, SecondCopyProblem } from "./SecondCopy";
 import { DifferingClock, WrongClock } from "./WrongClock";
+
+const Untranslated = ({ problem: p }: { problem: NodeProblem }) => <CodeSpans text={`${p.message}. ${p.remedy}`} />;
 
 const DiskFailure = () => i18n.t("The server’s disk is full or has failed. Contact an administrator.");
 
@@ -49,7 +52,8 @@ const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
       "This server cannot sync, because head office does not recognize it. Your work is kept. Ask head office to import the second copy.",
     ),
   node_removed: Removed,
-  url_unapproved: () => i18n.t("This server has a new address. Ask head office to approve it. You can keep working."),
+  url_unapproved: () =>
+    i18n.t("This server has a new address. Until head office approves it, browsers may show a certificate error."),
   second_copy_failed: SecondCopyProblem,
   second_copy_same_disk: SecondCopyProblem,
   second_copy_other: OtherCopyProblem,
@@ -63,10 +67,10 @@ export function Problems({ status }: { status: Status }) {
     <>
       {problems?.map((problem) => {
         if (shownElsewhere.includes(problem.code)) return null;
-        const Explanation = explanations[problem.code];
+        const Explanation = explanations[problem.code] ?? Untranslated;
         return (
           <Alert key={problem.code} color={problem.blocking ? "red" : "yellow"} mb="md" role="status">
-            {Explanation ? <Explanation problem={problem} /> : `${problem.message}. ${problem.remedy}`}
+            <Explanation problem={problem} />
           </Alert>
         );
       })}
