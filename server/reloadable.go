@@ -13,8 +13,8 @@ import (
 // keys and disk, and the setup link.
 type Reloadable struct {
 	*Node
-	// Announce receives the result of [AwaitStartLink] at a master, and again if a reload changes the URL.
-	Announce func(link string, isSetup bool)
+	// Announce is called when the node is ready, and again if the URL or its problem changes. It may be nil.
+	Announce func(StartLink)
 
 	announced bool
 }
@@ -32,12 +32,7 @@ func (r *Reloadable) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if r.Announce != nil && !r.announced {
-		wg.Go(func() {
-			link, isSetup := AwaitStartLink(ctx, r.Node)
-			if r.announced = link != ""; r.announced {
-				r.Announce(link, isSetup)
-			}
-		})
+		wg.Go(func() { r.announced = announceStart(ctx, r.Node, r.Announce) })
 	}
 	return r.Node.Run(ctx)
 }

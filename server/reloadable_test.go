@@ -22,7 +22,7 @@ import (
 )
 
 // supervise runs the stopped node n under a supervisor. The result reloads it with changed settings, or with an error.
-func supervise(t *testing.T, n *servertest.Node, announce func(string, bool)) func(func(*config.Settings) error) {
+func supervise(t *testing.T, n *servertest.Node, announce func(server.StartLink)) func(func(*config.Settings) error) {
 	signals, edits := make(chan os.Signal), make(chan func(*config.Settings) error)
 	cfg := reload.Config{Settings: n.Settings, Env: n.Env, Level: new(slog.LevelVar), Signals: signals}
 	cfg.Load = func() (config.Settings, error) {
@@ -69,7 +69,7 @@ func TestReload_AppliesAllOrNothing(t *testing.T) {
 	t.Parallel()
 	hq, links, target := servertest.NewMaster(t), make(chan string, 9), t.TempDir()
 	hq.Stop()
-	reloadWith := supervise(t, hq, func(link string, _ bool) { links <- link })
+	reloadWith := supervise(t, hq, func(link server.StartLink) { links <- link.URL })
 	_, secret, _ := strings.Cut(<-links, "#setup=")
 	for _, c := range []struct {
 		edit      func(*config.Settings) error
@@ -114,7 +114,7 @@ func TestReload_DoesNotReopenOnAFullDisk(t *testing.T) {
 	hq := servertest.NewMaster(t)
 	hq.Stop()
 	hq.Env.ProbeDisk = func(string) platform.Disk { return platform.Disk{Err: syscall.ENOSPC} }
-	reloadWith := supervise(t, hq, func(string, bool) {})
+	reloadWith := supervise(t, hq, func(server.StartLink) {})
 	servertest.Eventually(t, func() error {
 		var status api.Status
 		if err := hq.Client.Diagnostics().Status(t.Context(), &status); !strings.Contains(status.NotReady, "disk is full") {
@@ -132,7 +132,7 @@ func TestReload_ReadsTheWebCertificate(t *testing.T) {
 	hq.Stop()
 	certtest.WriteWebCert(t, dir, 1)
 	hq.Settings.WebCert, hq.Settings.WebKey = filepath.Join(dir, "web.crt"), filepath.Join(dir, "web.key")
-	reloadWith := supervise(t, hq, func(string, bool) {})
+	reloadWith := supervise(t, hq, func(server.StartLink) {})
 	renewed := certtest.WriteWebCert(t, dir, 2)
 	for range 2 { // the second waits for the first
 		reloadWith(func(*config.Settings) error { return nil })
@@ -140,4 +140,18 @@ func TestReload_ReadsTheWebCertificate(t *testing.T) {
 	c, err := tls.Dial("tcp", hq.Settings.Listen.HTTP, &tls.Config{RootCAs: renewed, ServerName: "crm.example"})
 	must(t, err)
 	c.Close()
+}
+
+func TestStartLink_SaysWhetherItWorks(t *testing.T) {
+	t.Parallel()
+	hq := servertest.NewMaster(t, servertest.WithHTTPS("hq1.example.com")) // it reaches no ACME server
+	branch := joinWithHTTPS(t, hq, "lisbon", servertest.WithHTTPS("lisbon.internal"))()
+	for _, n := range []*servertest.Node{hq, branch} {
+		n.Stop()
+		links := make(chan server.StartLink, 9)
+		supervise(t, n, func(link server.StartLink) { links <- link })
+		if got := <-links; !strings.HasPrefix(got.URL, n.Settings.URL) || got.IsSetup != (n == hq) || (got.Problem != nil) != (n == hq) {
+			t.Errorf("%s: got %+v", n.Settings.URL, got)
+		}
+	}
 }

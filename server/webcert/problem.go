@@ -1,10 +1,13 @@
 package webcert
 
 import (
+	"cmp"
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/webca"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -62,4 +65,17 @@ func datesProblem(cert *x509.Certificate, now time.Time) *api.NodeProblem {
 		Remedy:  "If the clock is correct, replace the files at web_cert and web_key. No restart is needed.",
 		Params:  map[string]string{"from": from, "until": until},
 	}
+}
+
+// Lacking returns why the node's URL has no certificate, or nil if it has one or needs none. pending is true while a
+// source is at its first attempt.
+func (l *Listener) Lacking() (p *api.NodeProblem, pending bool) {
+	name := webca.Host(l.Settings.URL)
+	if len(l.renewers) == 0 || l.issued(name) != nil {
+		return nil, false
+	}
+	pending = slices.ContainsFunc(l.renewers, func(r *renewer) bool { return r.state(name).err == nil })
+	waiting := &api.NodeProblem{Code: CodeFailed, Message: "The node is still requesting a web certificate for " + name,
+		Remedy: "Wait for the result."}
+	return cmp.Or(l.problemOf(name), waiting), pending
 }

@@ -89,12 +89,16 @@ func serveNode(ctx context.Context, c *cli.Env, cfg reload.Config) error {
 	if err := server.Seed(ctx, s, cfg.Env); err != nil {
 		return err
 	}
-	announce := func(link string, isSetup bool) {
-		message := "Sign in at " + link + "\n"
-		if isSetup {
-			message = "\nOpen this link to set up your company. It works once, within 24 hours:\n\n  " + link + "\n\n"
+	announce := func(link server.StartLink) {
+		message := "Sign in at " + link.URL + "\n"
+		if link.IsSetup {
+			message = "\nOpen this link to set up your company. It works once, within 24 hours:\n\n  " + link.URL + "\n\n"
 		}
-		fmt.Fprint(c.Stdout, message)
+		warning := "" // not saved, because the command that starts a service prints the current problems
+		if p := link.Problem; p != nil {
+			warning = fmt.Sprintf("This link does not work yet. %s.\n%s\n\n", cli.Sanitize(p.Message), p.Remedy)
+		}
+		fmt.Fprint(c.Stdout, message+warning)
 		if err := atomicfile.Write(s.Path(datadir.StartMessageFile), []byte(message), 0o600); err != nil {
 			cfg.Env.Logger.Warn("failed to save the link", "error", err)
 		}
