@@ -122,7 +122,7 @@ func ServeForwarded(ctx context.Context, a *App, stream io.ReadWriter, from crm.
 	if err != nil {
 		e := ErrorOf(err)
 		if resp = (forwardResponse{Code: e.Code, Item: e.Item, Message: e.Message}); e.Code == crm.CodeInternal {
-			a.cfg.Logger.Error("forwarded request failed", "node", from, "call", req.Name, "error", err)
+			a.cfg.Logger.Error("forwarded request failed", "peer", from, "call", req.Name, "error", err)
 		}
 	}
 	return json.NewEncoder(stream).Encode(resp)

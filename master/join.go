@@ -81,9 +81,9 @@ func (s *joinServer) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto
 		return
 	}
 	s.cfg.Metrics.joins.WithLabelValues("joined").Inc()
-	s.log.Info("node joined", "node", joined.Node, "role", req.Role, "site", joined.Site, "from", c.RemoteAddr())
+	s.log.Info("node joined", "peer", joined.Node, "role", req.Role, "peer_site", joined.Site, "from", c.RemoteAddr())
 	if err := conn.Send(joined); err != nil {
-		s.log.Debug("failed to send the join response", "node", joined.Node, "error", err)
+		s.log.Debug("failed to send the join response", "peer", joined.Node, "error", err)
 	}
 }
 

@@ -69,7 +69,7 @@ func (m *membership) reconcileMembers(ctx context.Context) error {
 // removeFromRaft removes a master from the Raft configuration. To remove itself, the leader transfers
 // leadership and leaves the removal to its successor.
 func (m *membership) removeFromRaft(ctx context.Context, n crm.NodeID) error {
-	m.log.Info("removing master from the Raft configuration", "node", n)
+	m.log.Info("removing master from the Raft configuration", "peer", n)
 	if n == m.node {
 		return m.raftNode.TransferLeadership(ctx, "")
 	}
@@ -81,7 +81,7 @@ func (m *membership) removeFromRaft(ctx context.Context, n crm.NodeID) error {
 func (m *membership) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, server raft.Server, health api.AutopilotState) (changed bool, err error) {
 	switch {
 	case server.ID != "" && server.Suffrage != raft.Voter && string(server.Address) != n.RaftAddr:
-		m.log.Info("updating the address of a nonvoter", "node", n.Node, "address", n.RaftAddr)
+		m.log.Info("updating the address of a nonvoter", "peer", n.Node, "address", n.RaftAddr)
 		return true, m.raftNode.AddNonvoter(ctx, raftnode.ServerID(n.Node), n.RaftAddr)
 	case server.ID == "":
 		askCtx, cancel := context.WithTimeout(ctx, 2*reconcileInterval)
@@ -89,10 +89,10 @@ func (m *membership) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, s
 		if _, err := m.liveness.askMaster(askCtx, n.Node); err != nil {
 			return false, nil // not running yet; it may be fetching the database (see Seed)
 		}
-		m.log.Info("adding master as a nonvoter", "node", n.Node, "address", n.RaftAddr)
+		m.log.Info("adding master as a nonvoter", "peer", n.Node, "address", n.RaftAddr)
 		return true, m.raftNode.AddNonvoter(ctx, raftnode.ServerID(n.Node), n.RaftAddr)
 	case server.Suffrage == raft.Voter && string(server.Address) != n.RaftAddr:
-		m.log.Info("updating the address of a voter", "node", n.Node, "address", n.RaftAddr)
+		m.log.Info("updating the address of a voter", "peer", n.Node, "address", n.RaftAddr)
 		return true, m.raftNode.AddVoter(ctx, raftnode.ServerID(n.Node), n.RaftAddr)
 	case server.Suffrage == raft.Voter && !n.Voter && health.CheckDemotion(n.Node) == nil:
 		return true, m.demoteVoter(ctx, n.Node)
@@ -101,7 +101,7 @@ func (m *membership) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, s
 		if err != nil || a.Rev+maxVoterLag < m.raftNode.Head() {
 			return false, nil // not caught up yet; check again next time
 		}
-		m.log.Info("promoting master to voter", "node", n.Node)
+		m.log.Info("promoting master to voter", "peer", n.Node)
 		return true, m.raftNode.AddVoter(ctx, raftnode.ServerID(n.Node), n.RaftAddr)
 	}
 	return false, nil
@@ -117,7 +117,7 @@ func (m *membership) demoteVoter(ctx context.Context, n crm.NodeID) error {
 	if n == m.node {
 		return m.raftNode.TransferLeadership(ctx, "")
 	}
-	m.log.Info("demoting master to nonvoter", "node", n)
+	m.log.Info("demoting master to nonvoter", "peer", n)
 	return m.raftNode.DemoteVoter(ctx, raftnode.ServerID(n))
 }
 
@@ -127,6 +127,6 @@ func (m *membership) removeDeadVoter(ctx context.Context, health api.AutopilotSt
 	if !members.Nodes[n].Active {
 		return nil
 	}
-	m.log.Warn("removing a dead master that has been replaced", "node", n, "last_contact", health.Server(n).LastContact)
+	m.log.Warn("removing a dead master that has been replaced", "peer", n, "last_contact", health.Server(n).LastContact)
 	return m.setChoice(ctx, "remove", "cluster", members.Nodes[n], crm.NodeStatus, "removed")
 }

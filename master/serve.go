@@ -45,15 +45,15 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	case state.NegotiatedProtocol == auth.ALPNRevoke && m.cfg.ServeFleet != nil:
 		// Revocations are signed, so they may come from a node that the restored masters do not know.
 		err := m.cfg.ServeFleet(ctx, c, crm.NodeID(id.Node))
-		m.log.Debug("received revocations", "node", id.Node, "error", err)
+		m.log.Debug("received revocations", "peer", id.Node, "error", err)
 	case slices.Contains(fleetProtocols, state.NegotiatedProtocol):
 		m.serveFleet(ctx, c, id)
 	case id.Role == auth.RoleMaster:
 		err := m.server.ServeLink(ctx, conn, id, peerHandler{m.leaderHandler, m.liveness, crm.NodeID(id.Node)})
-		m.log.Debug("master disconnected", "node", id.Node, "error", err)
+		m.log.Debug("master disconnected", "peer", id.Node, "error", err)
 	case state.NegotiatedProtocol == auth.ALPNLink:
 		err := m.server.ServeRelay(ctx, conn, id, m.upstream)
-		m.log.Debug("relay disconnected", "node", id.Node, "error", err)
+		m.log.Debug("relay disconnected", "peer", id.Node, "error", err)
 	default:
 		m.server.Serve(ctx, c, conn, id)
 	}
@@ -75,7 +75,7 @@ func (m *Master) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
 		err = m.cfg.SendKeys(ctx, c, crm.NodeID(id.Node), territories)
 	}
 	if err != nil {
-		m.log.Warn("failed to send field encryption keys", "node", id.Node, "error", err)
+		m.log.Warn("failed to send field encryption keys", "peer", id.Node, "error", err)
 	}
 }
 
@@ -89,6 +89,6 @@ func (m *Master) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) 
 		err = m.cfg.ServeFleet(ctx, c, crm.NodeID(id.Node))
 	}
 	if err != nil {
-		m.log.Debug("health report or probe failed", "node", id.Node, "error", err)
+		m.log.Debug("health report or probe failed", "peer", id.Node, "error", err)
 	}
 }

@@ -111,7 +111,7 @@ func (r *Replica) recover() error {
 	if p.rev == 0 {
 		r.cfg.Logger.Info("the base is empty; it will be bootstrapped once a master is reachable", "dir", r.cfg.Dir)
 	}
-	r.cfg.Logger.Info("replica opened", "site", r.cfg.ID.Site, "node", r.cfg.ID.Node, "cursor", p.rev, "rebased", rebased)
+	r.cfg.Logger.Info("replica opened", "cursor", p.rev, "rebased", rebased)
 	notify(r.wake.maintain)
 	return r.outbox.loadStats()
 }

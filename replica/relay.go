@@ -145,7 +145,7 @@ func (rl *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 		rl.serveFleet(ctx, c, id)
 	case state.NegotiatedProtocol == auth.ALPNLink:
 		err := rl.server.ServeRelay(ctx, conn, id, forwarder{rl})
-		rl.cfg.Logger.Debug("downstream relay disconnected", "node", id.Node, "error", err)
+		rl.cfg.Logger.Debug("downstream relay disconnected", "peer", id.Node, "error", err)
 	default:
 		rl.server.Serve(ctx, c, conn, id)
 	}
@@ -175,7 +175,7 @@ func (rl *relay) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
 		err = rl.cfg.Relay.ServeKeys(ctx, c, crm.NodeID(id.Node), territories)
 	}
 	if err != nil {
-		rl.cfg.Logger.Warn("failed to send field encryption keys to a downstream node", "node", id.Node, "error", err)
+		rl.cfg.Logger.Warn("failed to send field encryption keys to a downstream node", "peer", id.Node, "error", err)
 	}
 }
 
@@ -189,7 +189,7 @@ func (rl *relay) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) 
 		err = rl.cfg.Relay.ServeFleet(ctx, c, crm.NodeID(id.Node))
 	}
 	if err != nil {
-		rl.cfg.Logger.Debug("failed to receive the status of a downstream node", "node", id.Node, "error", err)
+		rl.cfg.Logger.Debug("failed to receive the status of a downstream node", "peer", id.Node, "error", err)
 	}
 }
 

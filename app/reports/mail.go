@@ -190,7 +190,12 @@ func (s *Service) RunAtBranch(ctx context.Context) error {
 	defer tick.Stop()
 	lastFailure := map[crm.RecordID]time.Time{}
 	for {
-		err := concurrency.CatchPanic(s.app.Env().Logger, func() error { return s.SendDue(ctx, lastFailure) })
+		err := concurrency.CatchPanic(s.app.Env().Logger, func() error {
+			if isReady := s.app.Ready() == nil; !isReady { // the schedules arrive with the first sync
+				return nil
+			}
+			return s.SendDue(ctx, lastFailure)
+		})
 		if err != nil && ctx.Err() == nil {
 			s.app.Env().Logger.Warn("failed to send scheduled reports; will retry", "error", err)
 		}

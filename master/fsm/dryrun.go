@@ -234,7 +234,7 @@ func (r *DryRunner) evaluate(run *dryRun, m *mutation, env decide.Env, apply fun
 	defer func() {
 		r.timedOut = !timer.Stop()
 		if panicValue := recover(); panicValue != nil {
-			r.log.Warn("dry run of an edit panicked", "node", m.Node, "seq", m.Seq, "panic", panicValue)
+			r.log.Warn("dry run of an edit panicked", "peer", m.Node, "seq", m.Seq, "panic", panicValue)
 		}
 	}()
 	dec, err := apply(run, m.Mutation, env)

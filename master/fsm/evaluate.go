@@ -119,7 +119,7 @@ func (f *FSM) admit(e AdmitEntry) (ApplyResult, error) {
 			return ApplyResult{}, err
 		}
 		n.Incarnation++
-		f.cfg.Logger.Info("node admitted", "node", e.Node, "incarnation", n.Incarnation, "reason", e.Reason)
+		f.cfg.Logger.Info("node admitted", "peer", e.Node, "incarnation", n.Incarnation, "reason", e.Reason)
 		if err := syncserver.SetAdmission(f.tx, e.Node, e.Nonce); err != nil {
 			return ApplyResult{}, err
 		}

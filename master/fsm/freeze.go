@@ -21,7 +21,7 @@ func (f *FSM) freezeOnFork(n *store.NodeState, m *mutation, atMillis int64) (Mut
 }
 
 func (f *FSM) reportFrozen(n crm.NodeID, reason string) {
-	f.cfg.Logger.Error("node frozen; its edits stay queued at its site until an administrator runs tradepost node thaw", "node", n, "reason", reason)
+	f.cfg.Logger.Error("node frozen; its edits stay queued at its site until an administrator runs tradepost node thaw", "peer", n, "reason", reason)
 	if f.cfg.Observe.Frozen != nil {
 		f.cfg.Observe.Frozen(n, reason)
 	}
@@ -31,7 +31,7 @@ func (f *FSM) reportFrozen(n crm.NodeID, reason string) {
 // with its current disk, whereas thaw admits the next disk that connects.
 func (f *FSM) freeze(e FreezeEntry) (ApplyResult, error) {
 	if e.Reason == "" {
-		f.cfg.Logger.Warn("node unfrozen; its edits are accepted again", "node", e.Node)
+		f.cfg.Logger.Warn("node unfrozen; its edits are accepted again", "peer", e.Node)
 	} else {
 		f.reportFrozen(e.Node, e.Reason)
 	}
@@ -39,7 +39,7 @@ func (f *FSM) freeze(e FreezeEntry) (ApplyResult, error) {
 }
 
 func (f *FSM) thaw(e ThawEntry) (ApplyResult, error) {
-	f.cfg.Logger.Warn("node thawed; the next of its disks to connect will be admitted", "node", e.Node, "actor", e.Actor)
+	f.cfg.Logger.Warn("node thawed; the next of its disks to connect will be admitted", "peer", e.Node, "actor", e.Actor)
 	return f.setFrozen("thaw", e.Node, "", e.AtMillis)
 }
 

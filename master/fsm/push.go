@@ -237,7 +237,7 @@ func (f *FSM) safeDecide(m *mutation, env decide.Env) (dec crm.Decision, err err
 
 // rejectPoison rejects a mutation that crashed a master's process, and stores its bytes.
 func (f *FSM) rejectPoison(m *mutation, env decide.Env) (crm.Decision, error) {
-	f.cfg.Logger.Error("poison mutation crashed a master; edit rejected and stored for diagnosis", "node", m.Node, "seq", m.Seq)
+	f.cfg.Logger.Error("poison mutation crashed a master; edit rejected and stored for diagnosis", "peer", m.Node, "seq", m.Seq)
 	if f.cfg.Observe.Panicked != nil {
 		f.cfg.Observe.Panicked(m.Node, m.Seq, crm.CodePoison)
 	}

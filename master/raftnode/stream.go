@@ -204,7 +204,7 @@ func (s *stream) handleConn(c *trackedConn) {
 		err = s.serve(c, purpose)
 	}
 	if err != nil {
-		s.logger.Debug("rejected a connection on the raft port", "from", c.raw.RemoteAddr(), "node", c.peer, "error", err)
+		s.logger.Debug("rejected a connection on the raft port", "from", c.raw.RemoteAddr(), "peer", c.peer, "error", err)
 	}
 }
 
@@ -264,7 +264,7 @@ func (s *stream) disconnectRemoved(authorize func(crm.NodeID) error) {
 		if crm.CodeOf(err) != crm.CodeRemoved {
 			continue
 		}
-		s.logger.Info("closing connections to a removed master", "node", n, "connections", len(conns))
+		s.logger.Info("closing connections to a removed master", "peer", n, "connections", len(conns))
 		for _, c := range conns {
 			c.Close()
 		}

@@ -60,6 +60,6 @@ func (sess *session) checkCloneProbe(ctx context.Context, newer *session, f sync
 	}
 	reason := &crm.Error{Code: CodeClonedNode, Op: "continue session", Item: fmt.Sprintf("node %d", sess.node),
 		Message: "another disk with the same node ID is also connected; stop one of them before both receive edits"}
-	sess.srv.cfg.Logger.Error("ALARM: two disks are running with the same node ID", "node", sess.node, "site", sess.site, "advice", reason.Message)
+	sess.srv.cfg.Logger.Error("ALARM: two disks are running with the same node ID", "peer", sess.node, "peer_site", sess.site, "advice", reason.Message)
 	return sess.refuse(reason)
 }

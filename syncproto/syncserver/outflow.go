@@ -169,7 +169,7 @@ func (o *outflow) queueRepair(r *syncproto.Repair) {
 
 // rewind rewinds the feed, so that the next final batch answers the Repair.
 func (o *outflow) rewind(r *syncproto.Repair) {
-	o.srv.cfg.Logger.Warn("replica's data differs from this node's; resending it", "node", o.feed.node, "territories", len(r.Territories), "from", r.Cursor)
+	o.srv.cfg.Logger.Warn("replica's data differs from this node's; resending it", "peer", o.feed.node, "territories", len(r.Territories), "from", r.Cursor)
 	o.srv.cfg.Observe.Repair(RepairAnswered)
 	o.feed.Rewind(r)
 	o.hasReadBatch, o.lastBatchNonFinal, o.reportHeadAt = false, false, time.Time{}

@@ -188,7 +188,7 @@ func (s *Server) handshake(ctx context.Context, h *syncproto.Hello, id auth.Iden
 	}
 	f, err := s.cfg.Upstream.Handshake(ctx, h)
 	if err != nil {
-		s.cfg.Logger.Debug("leader did not evaluate a replica's Hello", "node", h.Node, "error", err)
+		s.cfg.Logger.Debug("leader did not evaluate a replica's Hello", "peer", h.Node, "error", err)
 		if f, err = s.EvaluateLocally(h); err != nil {
 			return s.Busy(err)
 		}

@@ -65,7 +65,7 @@ func (s *Server) Serve(ctx context.Context, c net.Conn, conn *syncproto.Conn, id
 	first, err := ReceiveFirstFrame(c, conn)
 	if err != nil {
 		s.countFirstFrameError(err)
-		log.Debug("no Hello received from replica", "node", id.Node, "error", err)
+		log.Debug("no Hello received from replica", "peer", id.Node, "error", err)
 		return
 	}
 	h, ok := first.(*syncproto.Hello)
@@ -78,18 +78,18 @@ func (s *Server) Serve(ctx context.Context, c net.Conn, conn *syncproto.Conn, id
 	s.countHelloRefusal(f)
 	w, ok := f.(*syncproto.Welcome)
 	if !ok {
-		log.Info("replica handshake rejected", "node", id.Node, "site", id.Site, "reply", f.Kind())
+		log.Info("replica handshake rejected", "peer", id.Node, "peer_site", id.Site, "reply", f.Kind())
 		_ = sendFirstReply(c, conn, f) // the connection ends either way
 		return
 	}
 	if err := sendFirstReply(c, conn, w); err != nil {
-		log.Debug("replica disconnected during the handshake", "node", id.Node, "error", err)
+		log.Debug("replica disconnected during the handshake", "peer", id.Node, "error", err)
 		return
 	}
-	log.Info("session started", "node", h.Node, "site", id.Site, "incarnation", w.Incarnation, "cursor", h.Cursor, "next_seq", h.NextSeq)
+	log.Info("session started", "peer", h.Node, "peer_site", id.Site, "incarnation", w.Incarnation, "cursor", h.Cursor, "next_seq", h.NextSeq)
 	sess := s.newSession(conn, h, w, id)
 	err = s.countRefusal(sess.run(ctx))
-	log.Info("session ended", "node", sess.node, "site", sess.site, "duration", s.cfg.Now().Sub(sess.startedAt), "error", err)
+	log.Info("session ended", "peer", sess.node, "peer_site", sess.site, "duration", s.cfg.Now().Sub(sess.startedAt), "error", err)
 }
 
 // sendFirstReply sends the reply to a first frame, with a timeout in case the peer does not read.
@@ -496,7 +496,7 @@ func (sess *session) handlePush(ctx context.Context, p queuedPush) error {
 			}
 		}
 		if err != nil {
-			sess.srv.cfg.Logger.Info("replica rejected", "node", sess.node, "error", err)
+			sess.srv.cfg.Logger.Info("replica rejected", "peer", sess.node, "error", err)
 			return err
 		}
 		if act.Submit == nil {
@@ -534,7 +534,7 @@ func (sess *session) submit(ctx context.Context, sub Submission) (Reply, error) 
 
 // refuse sends the replica the reason for ending the session. Delivery is best effort.
 func (sess *session) refuse(reason error) error {
-	sess.srv.cfg.Logger.Info("replica rejected", "node", sess.node, "error", reason)
+	sess.srv.cfg.Logger.Info("replica rejected", "peer", sess.node, "error", reason)
 	_ = sess.conn.Send(Refusal(reason)) // the replica may have left
 	return errors.Join(errRejected, reason)
 }
