@@ -198,7 +198,7 @@ func (r Records) Watch(ctx context.Context, entities ...string) iter.Seq2[api.Ch
 				name = event
 			}
 			data, ok := strings.CutPrefix(lines.Text(), "data: ")
-			if !ok || name == "ready" || name == "call" {
+			if !ok || name != "change" && name != "reload" {
 				continue
 			}
 			ev, err := parseChangeEvent(name, data)

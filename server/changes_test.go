@@ -50,6 +50,9 @@ func (c *changeReader) next() (name string) {
 			must(c.t, json.Unmarshal([]byte(value), &ev))
 		}
 	}
+	if name == "heartbeat" {
+		return c.next()
+	}
 	if ev.Deleted {
 		name = "deleted"
 	} else if ev.MovedOut {

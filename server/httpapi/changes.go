@@ -27,7 +27,7 @@ type changesInput struct {
 
 // streamChanges streams server-sent events: first "ready", then one "change" per change. The stream ends
 // with "reload" if changes were missed, or with "ended" if the caller has lost access. A stream of all entities also
-// sends "call" when the caller's phone rings.
+// sends "call" when the caller's phone rings. "heartbeat" is an event because browsers hide comments from scripts.
 //
 // The ID of "ready" is the node's session token. At a master, the changes after it have IDs too. A client that
 // reconnects with an ID gets the changes that it missed before "ready", or else "reload".
@@ -76,7 +76,7 @@ func (s *Server) streamChanges(x *exchange, in changesInput) error {
 			}
 			ok = open && out.checkAccess() && out.sendChange(sub.Event(ctx, c)) && (in.Entity != "" || out.sendCall(pops.For(ctx, c)))
 		case <-heartbeat.C:
-			ok = out.checkAccess() && out.write(":\n\n")
+			ok = out.checkAccess() && out.sendEvent("heartbeat", "", struct{}{})
 		case <-ctx.Done():
 			return nil
 		case <-s.stopping:
@@ -133,14 +133,10 @@ func (e eventStream) sendEvent(name, id string, data any) bool {
 	if id != "" {
 		id = "\nid: " + id
 	}
-	return e.write("event: " + name + id + "\ndata: " + string(b) + "\n\n")
-}
-
-func (e eventStream) write(text string) bool {
 	control := http.NewResponseController(e.x)
 	if err := control.SetWriteDeadline(time.Now().Add(eventWriteTimeout)); err != nil {
 		return false
 	}
-	_, err := io.WriteString(e.x, text)
+	_, err = io.WriteString(e.x, "event: "+name+id+"\ndata: "+string(b)+"\n\n")
 	return err == nil && control.Flush() == nil
 }

@@ -41,8 +41,8 @@ func (s *testServer) listen(t *testing.T, path, lastID string) *changeStream {
 	return &changeStream{t: t, lines: bufio.NewScanner(resp.Body)}
 }
 
-// next returns the next event as "name data", "comment" for a heartbeat and ""
-// at the end. It skips changes of node records, in which a master may publish its audit head at any time.
+// next returns the next event as "name data", or "" at the end.
+// It skips heartbeats, and changes of node records, in which a master may publish its audit head at any time.
 func (stream *changeStream) next() string {
 	stream.t.Helper()
 	name := ""
@@ -54,11 +54,9 @@ func (stream *changeStream) next() string {
 		case "id":
 			stream.lastID = value
 		case "data":
-			if !strings.HasPrefix(value, `{"entity":"node",`) {
+			if name != "heartbeat" && !strings.HasPrefix(value, `{"entity":"node",`) {
 				return name + " " + value
 			}
-		case ":":
-			return "comment"
 		}
 	}
 	return ""
@@ -123,13 +121,19 @@ func TestChanges_Heartbeat(t *testing.T) {
 	s := newTestServer(t, func(c *httpapi.Config) { c.HeartbeatInterval = time.Millisecond })
 	stream := s.listen(t, "/api/v1/changes", "")
 	stream.want("ready {}")
-	stream.want("comment")
-	stream.want("comment")
+	for heartbeats := 0; heartbeats < 2; {
+		if !stream.lines.Scan() {
+			t.Fatalf("the stream ended after %d heartbeats", heartbeats)
+		}
+		if stream.lines.Text() == "event: heartbeat" {
+			heartbeats++
+		}
+	}
 }
 
 func TestClient_Changes(t *testing.T) {
 	t.Parallel()
-	s := newTestServer(t, nil)
+	s := newTestServer(t, func(c *httpapi.Config) { c.HeartbeatInterval = 100 * time.Microsecond })
 	subscriptions := s.watchSubscriptions()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

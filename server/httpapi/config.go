@@ -94,7 +94,7 @@ type Config struct {
 	RateLimit         int                  // rate limit per user, service account or address, in records scanned per second; 0: no limit
 	TrustedProxies    []netip.Prefix       // networks of trusted proxies, in addition to loopback
 	PublicMetrics     bool                 // whether /metrics is served without a token
-	HeartbeatInterval time.Duration        // interval of keepalive comments on an idle change stream; 0: 15 s
+	HeartbeatInterval time.Duration        // interval of heartbeat events on a change stream; 0: 5 s
 }
 
 // Backups holds a master's backup operations.

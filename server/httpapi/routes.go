@@ -77,7 +77,7 @@ func (s *Server) recordRoutes() []route {
 			handleRead("search", records.Search), "Search records by keyword or phone number"),
 		newRoute("GET /api/v1/changes", "changes", staffAndCustomers, app.AuditRead,
 			handleStream(s.streamChanges, mediaEventStream),
-			"Stream changes as server-sent events: ready, change, call, reload and ended", noDeadline),
+			"Stream changes as server-sent events: ready, change, call, heartbeat, reload and ended", noDeadline),
 		newRoute("GET /api/v1/events", "list_events", staff, app.AuditRead,
 			listEvents, "Read the change feed from a cursor, at a master", longPoll),
 		newRoute("GET /api/v1/export", "export", staff, app.AuditExport,

@@ -1,8 +1,8 @@
 import type { Call } from "./calls";
 
 // A StreamEvent is an event of the change stream: a changed record, a call, the session token at which the stream
-// starts, or "missed", which means that anything may have changed.
-export type StreamEvent = { entity: string; id: string } | { since: string } | { call: Call } | "missed";
+// starts, a heartbeat, or "missed", which means that anything may have changed.
+export type StreamEvent = { entity: string; id: string } | { since: string } | { call: Call } | "heartbeat" | "missed";
 
 // listenForChanges passes the events of the stream at url to onEvent until signal aborts, and reconnects
 // after errors, including a refusal because the user has too many streams. Set isTakeover when replacing
@@ -21,6 +21,7 @@ export async function listenForChanges(
     const source = new EventSource(url + query);
     source.addEventListener("ready", (event) => onEvent(missed ? "missed" : { since: event.lastEventId }));
     source.addEventListener("change", (event) => onEvent(JSON.parse(event.data)));
+    source.addEventListener("heartbeat", () => onEvent("heartbeat"));
     source.addEventListener("call", (event) => {
       const call: Call = JSON.parse(event.data);
       if (!calls.has(call.activity)) onEvent({ call });

@@ -2,6 +2,7 @@ import type { Query } from "@tanstack/react-query";
 import { callEvents } from "./calls";
 import { gapDetector, listenForChanges, type StreamEvent } from "./changes";
 import { queryClient } from "./hooks";
+import { recordContact } from "./idleTimeout";
 import type { Schema } from "./types";
 
 const streamUrl = "/api/v1/changes";
@@ -29,7 +30,13 @@ export function startLiveUpdates(): () => void {
     await navigator.locks.request(channelName, { signal }, () => listenForChanges(streamUrl, signal, broadcast, true));
   };
   listenWhileHoldingLock().catch((error) => signal.aborted || reportError(error));
+  // On a slow link, the stream itself can wait behind the page's scripts. Cached and failed requests have no size.
+  const downloads = new PerformanceObserver((list) => {
+    if (list.getEntries().some((entry) => (entry as PerformanceResourceTiming).transferSize)) recordContact();
+  });
+  downloads.observe({ type: "resource" });
   return () => {
+    downloads.disconnect();
     controller.abort();
     channel.close();
   };
@@ -82,6 +89,8 @@ export function createRefresher(signal: AbortSignal): (streamEvent: StreamEvent)
   };
   signal.addEventListener("abort", () => clearTimeout(timer));
   return function handle(streamEvent) {
+    recordContact();
+    if (streamEvent === "heartbeat") return;
     if (streamEvent === "missed") missed = true;
     else if ("call" in streamEvent)
       return void callEvents.dispatchEvent(new CustomEvent("call", { detail: streamEvent.call }));

@@ -89,9 +89,10 @@ export const useConversation = (id: string) =>
 // watchChanges refetches data on each change event until the returned function is called.
 export function watchChanges(): () => void {
   const controller = new AbortController();
-  listenForChanges("/portal/api/v1/changes", controller.signal, (event) =>
-    event !== "missed" && "since" in event ? gapDetector.watch(event.since, refetchAll) : refetchAll(),
-  );
+  listenForChanges("/portal/api/v1/changes", controller.signal, (event) => {
+    if (typeof event === "object" && "since" in event) gapDetector.watch(event.since, refetchAll);
+    else if (event !== "heartbeat") refetchAll();
+  });
   return () => controller.abort();
 }
 

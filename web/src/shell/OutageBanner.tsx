@@ -6,10 +6,10 @@ import { useEffect } from "react";
 import { api, Problem } from "../api/client";
 import { queryClient, useStatus } from "../api/hooks";
 import { roamingSite } from "../api/roaming";
-import { alternativeNode } from "./failover";
+import { alternativeUrls } from "./failover";
 import classes from "./shell.module.css";
 
-// OutageBanner appears when the node is unreachable or not serving, and links to another node. Pending
+// OutageBanner appears when the node is unreachable or not serving, and links to other nodes. Pending
 // requests resume when the node is back. It never redirects, because the user's session and unsaved input
 // exist only for this node.
 export function OutageBanner() {
@@ -24,20 +24,20 @@ export function OutageBanner() {
   const unreachable = error instanceof Problem && (error.status === 0 || error.status >= 500);
   const notServing = discovery?.refusal === "not_serving";
   useEffect(() => (notServing ? () => void queryClient.invalidateQueries() : undefined), [notServing]);
-  const alternative = alternativeNode(discovery, unreachable);
+  const urls = alternativeUrls(discovery, unreachable);
   const currentPageUrl = `${location.pathname}${location.search}#site=${encodeURIComponent(discovery?.site ?? "")}`;
   return (
     <div role="status">
-      {(unreachable || notServing || alternative) && (
+      {(unreachable || notServing || urls.length > 0) && (
         <div className={classes.outage}>
           {unreachable && <Loader size={14} color="currentColor" />}
           <span>
-            {outageMessage(unreachable, notServing)}{" "}
-            {alternative && (
-              <a href={alternative.url + currentPageUrl} target="_blank" rel="noreferrer">
-                {i18n.t("Sign in at {site} to continue", { site: alternative.site })}
+            {outageMessage(unreachable, notServing)} {urls.length > 0 && i18n.t("To continue, sign in at:")}
+            {urls.map((url) => (
+              <a key={url} href={url + currentPageUrl} target="_blank" rel="noreferrer">
+                {new URL(url).host}
               </a>
-            )}
+            ))}
           </span>
         </div>
       )}

@@ -5,11 +5,11 @@ export type Endpoint = Api["DiscoveryEndpoint"];
 // A DiscoveryResponse lists the nodes available to this user, best first.
 type DiscoveryResponse = Pick<Api["DiscoveryResponse"], "node" | "site" | "refusal" | "nodes">;
 
-// alternativeNode returns another node to suggest to the user, or undefined. If the current node is
-// unreachable, that is the best other node with a URL. Otherwise the node must also rank above the current
-// one.
-export function alternativeNode(discovery: DiscoveryResponse | undefined, unreachable: boolean): Endpoint | undefined {
-  if (!discovery) return undefined;
-  const best = discovery.nodes.find((n) => (n.node === discovery.node ? !unreachable : n.url));
-  return best?.node === discovery.node ? undefined : best;
+// alternativeUrls returns the URLs of up to three other nodes to suggest to the user, best first. Unless the current
+// node is unreachable, they must rank above it. Masters behind a load balancer share one URL.
+export function alternativeUrls(discovery: DiscoveryResponse | undefined, unreachable: boolean): string[] {
+  const nodes = discovery?.nodes ?? [];
+  const rank = nodes.findIndex((n) => n.node === discovery?.node);
+  const candidates = unreachable || rank < 0 ? nodes : nodes.slice(0, rank);
+  return [...new Set(candidates.flatMap(({ url }) => (url && url !== nodes[rank]?.url ? url : [])))].slice(0, 3);
 }
