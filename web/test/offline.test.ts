@@ -77,6 +77,7 @@ test("a file attached offline reaches the masters after the branch reconnects", 
   const files = async (node: string) =>
     JSON.parse(await cluster.run(node, "record", "file", "list", "account", id, "-o", "json"));
   await page.goto(`/app/account/${id}`);
+  const pendingBadge = page.getByRole("region", { name: "Files" }).getByText("Pending sync", { exact: true });
   const content = "tide table ".repeat(20_000);
   await cluster.run("m1", "wan", "cut", offlineBranch);
   try {
@@ -87,7 +88,7 @@ test("a file attached offline reaches the masters after the branch reconnects", 
     };
     await page.locator("input[type=file]").setInputFiles(file);
     await page.getByRole("link", { name: "tides <img" }).waitFor();
-    await page.getByText("Uploading", { exact: true }).waitFor();
+    await pendingBadge.waitFor();
     expect(JSON.stringify(await files("m1"))).not.toContain("tides");
   } finally {
     await cluster.run("m1", "wan", "heal", offlineBranch);
@@ -95,7 +96,7 @@ test("a file attached offline reaches the masters after the branch reconnects", 
   await expect.poll(async () => JSON.stringify(await files("m1")), { timeout: 30_000 }).toContain("tides");
   const [, file = ""] = /"id": *"([^"]+)"/.exec(JSON.stringify(await files("m1"))) ?? [];
   expect(await cluster.run("m1", "record", "file", "get", file)).toBe(content);
-  await page.getByText("Uploading", { exact: true }).waitFor({ state: "detached" });
+  await pendingBadge.waitFor({ state: "detached" });
 
   await page.getByRole("button", { name: "Delete tides" }).click();
   await page.getByRole("link", { name: "tides <img" }).waitFor({ state: "detached" });

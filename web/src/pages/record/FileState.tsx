@@ -7,7 +7,7 @@ import type { Attachment } from "../../api/sidebar";
 export function FileState({ file, requested }: { file: Attachment; requested?: boolean }) {
   if (file.state === "available") return null;
   const labels = {
-    uploading: i18n.t("Uploading"),
+    uploading: i18n.t("Pending sync"),
     not_downloaded: requested ? i18n.t("Download requested") : i18n.t("Not yet downloaded"),
     missing: i18n.t("Missing: attach it again"),
   };
