@@ -19,7 +19,7 @@ const branch: Status = {
   field_encryption: true,
   lag_seconds: 0,
   ready: true,
-  health: { state: "healthy" },
+  health: "healthy",
   sync: { state: "up_to_date" },
   outbox: { entries: 0, bytes: 0 },
   lease: { ...lease, state: "open" },
