@@ -36,6 +36,8 @@ type Config struct {
 	UsesWebCA func() bool
 	// Hosted is true if the node shares its process and its domain with other organizations.
 	Hosted bool
+	// UpstreamURL returns the URL of the master with which a replica last synced directly, or "". It may be nil.
+	UpstreamURL func() string
 	// CheckActor returns an error if the actor has lost access by a change that the node has yet to apply. It may be nil.
 	CheckActor func(actor string) error
 	// CheckLease returns an error while the node may not accept edits because its offline lease has expired.
@@ -108,7 +110,7 @@ func (a *App) NewID() crm.RecordID { return crm.NewRecordID(a.cfg.Now(), a.cfg.R
 func (a *App) Env() Env {
 	c := &a.cfg
 	return Env{Self: c.Self, Site: c.Site, Master: c.Master, Hosted: c.Hosted, URL: c.URL, UsesWebCA: c.UsesWebCA,
-		Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit,
+		Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit, UpstreamURL: c.UpstreamURL,
 		Anomalies: c.Anomalies, Mail: c.Mail, EgressAllow: c.EgressAllow, Logger: c.Logger, Rand: c.Rand,
 		Background: c.Background, TempDir: c.TempDir, Blobs: c.Blobs, MaxFileBytes: cmp.Or(c.MaxFileBytes, DefaultMaxFile)}
 }
@@ -129,6 +131,7 @@ type Env struct {
 	Logger    *slog.Logger
 	Rand      io.Reader
 
+	UpstreamURL  func() string // may be nil
 	EgressAllow  []netip.Prefix
 	Blobs        *blobsync.Replicator // checks no permissions, so read the record first
 	MaxFileBytes int64

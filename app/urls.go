@@ -13,6 +13,7 @@ import (
 // for a password reset could choose. Each result is "" if no URL is known.
 type URLs struct {
 	Node     string // this node's URL
+	upstream string // see [Config.UpstreamURL]
 	isPublic bool
 	fleet    discovery.Fleet
 }
@@ -30,6 +31,9 @@ func ReadURLs(ctx context.Context, a *App) (u URLs, err error) {
 func URLsOf(rd *store.Reader, env Env) (u URLs, err error) {
 	u.Node = env.URL()
 	u.isPublic = nodeurl.HasPublicName(u.Node) && (env.UsesWebCA == nil || !env.UsesWebCA())
+	if env.UpstreamURL != nil {
+		u.upstream = env.UpstreamURL()
+	}
 	u.fleet, err = discovery.Read(rd)
 	for i, n := range u.fleet.Nodes {
 		if n.Node == env.Self { // the record follows a changed setting with a delay
@@ -39,8 +43,8 @@ func URLsOf(rd *store.Reader, env Env) (u URLs, err error) {
 	return u, err
 }
 
-// HeadOffice returns the URL of a master, preferably this node.
-func (u URLs) HeadOffice() string { return u.fleet.HeadOfficeURL(u.Node) }
+// HeadOffice returns the URL of a master, preferably one that is known to run: this node or its upstream.
+func (u URLs) HeadOffice() string { return u.fleet.HeadOfficeURL(cmp.Or(u.upstream, u.Node)) }
 
 // ForSite returns the URL for the users of a site: that of their branch, or else of head office.
 func (u URLs) ForSite(site string) string { return cmp.Or(u.fleet.BranchURL(site), u.HeadOffice()) }

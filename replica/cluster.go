@@ -21,6 +21,10 @@ func (r *Replica) Membership() (membership *serving.Membership, err error) {
 // last Welcome, then those in the membership records.
 func (r *Replica) Upstreams() []string { return r.dialer.addresses() }
 
+// LastUpstream returns the address of the current or latest session, or "" if there was none since Open. It may be
+// called within a read.
+func (r *Replica) LastUpstream() string { return r.state.currentLink().addr }
+
 // MasterURLs returns the masters' HTTPS URLs by sync address, from the membership records.
 func (r *Replica) MasterURLs() (urls map[string]string, err error) {
 	err = r.files.base.View(func(tx *store.Tx) error {

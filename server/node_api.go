@@ -53,6 +53,7 @@ func (n *Node) appConfig() app.Config {
 	}
 	c.EgressAllow = config.Prefixes(n.settings.EgressAllow)
 	if n.replica != nil {
+		c.UpstreamURL = func() string { return n.dialer.URLs()[n.replica.LastUpstream()] }
 		c.CallMaster = newMasterCaller(n).call
 		c.CheckActor = func(actor string) error { return n.lease.checkActor(actor) }
 		c.CheckLease = func() error { return n.lease.checkAccess(auth.LeaseReadOnly) }

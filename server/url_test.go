@@ -278,3 +278,29 @@ func TestURL_OfAMasterChangesWithoutItsRaftAddress(t *testing.T) {
 		}
 	})
 }
+
+func TestURL_LinksAvoidAMasterThatIsDown(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		masters := servertest.NewTrio(t)
+		masterURLs := []string{publicHQ, "https://crm2.example.com", "https://crm3.example.com"}
+		for i, url := range masterURLs {
+			masters.Nodes[i].Stop()
+			masters.Settings[i].URL = url
+			masters.Start(i)
+		}
+		first := masters.Nodes[0]
+		_, err := first.Client.Territories().Add(t.Context(), "iberia", "Iberia", 0)
+		must(t, err)
+		branch := first.AddBranch(t, "lisbon", "iberia", servertest.WithURL(privateBranch))
+		masters.Kill(0)
+		for _, n := range []*servertest.Node{masters.Nodes[1], branch} {
+			servertest.Eventually(t, func() error {
+				urls, err := app.ReadURLs(t.Context(), n.App())
+				if !slices.Contains(masterURLs[1:], urls.Public()) || urls.ForSite("hq") != urls.Public() {
+					return fmt.Errorf("%s links to %s and %s", urls.Node, urls.Public(), urls.ForSite("hq"))
+				}
+				return err
+			})
+		}
+	})
+}
