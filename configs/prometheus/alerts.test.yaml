@@ -1529,7 +1529,7 @@ tests:
           expr: count(ALERTS{alertname="AuditBroken",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_audit_append_failures_total{job="tradepost",instance="a"}
-          values: 0 0 1 1
+          values: 0 1 2 3
       interval: 1m
       name: AuditBroken fires
       promql_expr_test:
@@ -1539,7 +1539,7 @@ tests:
           expr: count(ALERTS{alertname="AuditBroken",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_audit_append_failures_total{job="tradepost",instance="a"}
-          values: 1 1 1 1
+          values: 0 1 2 2
       interval: 1m
       name: AuditBroken is silent
       promql_expr_test:
@@ -2187,6 +2187,26 @@ tests:
           exp_samples:
             - value: 0
           expr: count(ALERTS{alertname="OrgFailed",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_auto_suspended{job="tradepost",instance="a",org="acme"}
+          values: 1+0x2
+      interval: 1m
+      name: OrgAutoSuspended fires
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OrgAutoSuspended",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_org_auto_suspended{job="tradepost",instance="a",org="acme"}
+          values: 0+0x2
+      interval: 1m
+      name: OrgAutoSuspended is silent
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OrgAutoSuspended",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_org_problem{job="tradepost",instance="a",org="acme",code="no_leader"}
           values: 2+0x3

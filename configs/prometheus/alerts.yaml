@@ -7,7 +7,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          description: 'For a branch, ask the site whether the app works: an offline branch cannot be scraped either. Otherwise check the end of the node''s log. A master exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost node remove`, and join a new one.'
+          description: 'For a branch, ask the site whether the app works: an offline branch cannot be scraped either. Otherwise check the end of the node''s log. Behind a reverse proxy, check that too. A master exits if its disk is full: free up space, and start it. It exits if its disk stalls for 10 seconds: another master leads, so replace the disk and start the node. It also exits if its files are corrupt (`quarantined`): keep the directory, remove the master with `tradepost node remove`, and join a new one.'
           impact: Users of this node must work at another node over the WAN, or cannot work. If the site has only lost its WAN connection, they keep working offline.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#nodedown
           summary: '{{ $labels.instance }} is down or unreachable'
@@ -736,7 +736,7 @@ groups:
     rules:
       - alert: AuditBroken
         expr: |-
-          tradepost_audit_late_seconds > 10 or increase(tradepost_audit_append_failures_total[5m]) > 0 or tradepost_audit_checkpoint_age_seconds > 600
+          tradepost_audit_late_seconds > 10 or irate(tradepost_audit_append_failures_total[5m]) > 0 or tradepost_audit_checkpoint_age_seconds > 600
           or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="AuditBroken",alertstate="firing"})
             and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         for: 1m
@@ -835,7 +835,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           description: Run `tradepost doctor` on the host.
-          impact: Its disk is filling, its new configuration was refused, or browsers may reject the certificate of an organization.
+          impact: Its disk is filling, its reverse proxy is down, its new configuration was refused, or browsers may reject the certificate of an organization.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#hostproblem
           summary: 'Host {{ $labels.instance }} is degraded: {{ $labels.code }}'
       - alert: OrgFailed
@@ -850,6 +850,18 @@ groups:
           impact: Its users cannot work at this host, and its branches cannot sync.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#orgfailed
           summary: Organization {{ $labels.org }} cannot be opened
+      - alert: OrgAutoSuspended
+        expr: |-
+          tradepost_org_auto_suspended == 1
+          or NaN * max without (alertname, alertstate, severity) (ALERTS{alertname="OrgAutoSuspended",alertstate="firing"})
+            and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          description: Raise the quota with `tradepost org edit`, and run `tradepost org resume`. To keep it suspended and resolve this alert, run `tradepost org suspend`.
+          impact: Its users cannot work at this host, and its branches cannot sync.
+          runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#orgautosuspended
+          summary: Organization {{ $labels.org }} was suspended at twice its storage quota
       - alert: OrgUnavailable
         expr: |-
           tradepost_org_problem{code!="drained"} == 2

@@ -774,6 +774,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Transfers to third countries", message: "Transfers to third countries" });
   i18n.t({ id: "label/Type", message: "Type" });
   i18n.t({ id: "label/URL", message: "URL" });
+  i18n.t({ id: "label/URL blocked until", message: "URL blocked until" });
   i18n.t({ id: "label/Unit", message: "Unit" });
   i18n.t({ id: "label/Unit price", message: "Unit price" });
   i18n.t({ id: "label/Unsubscribe date", message: "Unsubscribe date" });
