@@ -1,6 +1,6 @@
 // Command tradepost runs a node of a Tradepost cluster and is the CLI for admins and scripts.
 //
-// Only main.go accesses process state such as files, signals and the environment. commands.go builds
+// Only main.go and package hangup access process state such as files, signals and the environment. commands.go builds
 // the command tree from the subpackages of package cli.
 package main
 
@@ -17,6 +17,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/hangup"
 	"github.com/tradepost-crm/tradepost/configs/packaging"
 )
 
@@ -42,7 +43,7 @@ func runProcess() int {
 		ReadFile: os.ReadFile,
 		DirFS:    os.DirFS, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: os.Exit,
 		CheckRestart: checkRestart, Restart: func() error { return reexec(os.Args[1:]) }, Exec: reexec,
-		CatchHangup: catchHangup, ConfigDir: os.UserConfigDir,
+		CatchHangup: hangup.Catch, ConfigDir: os.UserConfigDir,
 	}
 	return run(ctx, process, os.Args[1:])
 }
@@ -61,12 +62,6 @@ func checkRestart(ctx context.Context) error {
 	return nil
 }
 
-func catchHangup() <-chan os.Signal {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGHUP)
-	return signals
-}
-
 // reexec re-executes the binary. It resolves the name that the process was started with, so an updated
 // symlink leads to the new version. The process ID does not change, so no supervisor is involved.
 func reexec(args []string) error {
@@ -74,7 +69,7 @@ func reexec(args []string) error {
 	if err != nil {
 		return err
 	}
-	signal.Ignore(syscall.SIGHUP) // unlike a handler, this lasts until the new binary catches the signal
+	hangup.Ignore()
 	return syscall.Exec(file, append([]string{os.Args[0]}, args...), os.Environ())
 }
 

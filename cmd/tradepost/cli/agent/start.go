@@ -53,9 +53,6 @@ func (sf *startFlags) prepare(c *cli.Env, cmd *cobra.Command) (s config.Settings
 			return s, cli.UsageError("--city", "%v", err)
 		}
 	}
-	if sf.start {
-		c.CatchHangup()
-	}
 	if sf.asService = sf.start && isServiceDir(c, cmp.Or(dir, c.ServiceDir)); !sf.asService {
 		return loadSettings(c, &sf.settingsFlags, cmd.Flags())
 	}
