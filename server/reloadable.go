@@ -3,7 +3,9 @@ package server
 import (
 	"context"
 	"sync"
+	"time"
 
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/keystore"
 	"github.com/tradepost-crm/tradepost/server/reload"
@@ -17,7 +19,14 @@ type Reloadable struct {
 	Announce func(StartLink)
 
 	announced bool
+	wasReady  bool // when Drain was called
 }
+
+// Limits of the steps of a reload during which new requests wait.
+const (
+	leaderTransferTimeout = 3 * time.Second
+	reopenReadyTimeout    = 15 * time.Second
+)
 
 // inherited is the state that a node does not open itself. Each field is optional.
 type inherited struct {
@@ -46,7 +55,13 @@ func (r *Reloadable) Retry() { r.listener.Retry() }
 // Drain implements [reload.Service].
 func (r *Reloadable) Drain() {
 	r.commands.restarting.Store(true)
+	r.wasReady = r.app.Ready() == nil
 	r.httpLoop.stopAndWait()
+	if r.master != nil && r.master.Leading() {
+		ctx, cancel := context.WithTimeout(context.Background(), leaderTransferTimeout)
+		defer cancel()
+		_ = r.master.TransferLeader(ctx, "") // it fails at the only voter; an election then follows
+	}
 }
 
 // Reopen implements [reload.Service].
@@ -55,10 +70,26 @@ func (r *Reloadable) Reopen(s config.Settings, env config.Env) (reload.Service, 
 	if err != nil {
 		return nil, err
 	}
+	if r.wasReady {
+		holdRequestsUntilReady(n)
+	}
 	if setup := r.accounts.Setup; setup != nil {
 		n.accounts.Setup.Restore(setup.Link())
 	}
 	return &Reloadable{Node: n, Announce: r.Announce, announced: r.announced && s.NodeURL() == r.settings.NodeURL()}, nil
+}
+
+// holdRequestsUntilReady leaves new connections in the listener's queue until n, which is not running yet, can serve them.
+func holdRequestsUntilReady(n *Node) {
+	serve := n.httpLoop.loop
+	n.httpLoop.loop = func(ctx context.Context) error {
+		waiting, cancel := context.WithTimeout(ctx, reopenReadyTimeout)
+		defer cancel()
+		for n.app.Ready() != nil && waiting.Err() == nil {
+			concurrency.Sleep(waiting, 10*time.Millisecond)
+		}
+		return serve(ctx)
+	}
 }
 
 // A stoppableLoop is a loop of the node that can end before the others.

@@ -95,6 +95,26 @@ func TestReload_AppliesAllOrNothing(t *testing.T) {
 	}
 }
 
+func TestReload_HoldsRequestsAndReopensOnlyForAChange(t *testing.T) {
+	t.Parallel()
+	hq := servertest.NewMaster(t)
+	hq.Stop()
+	reloadWith := supervise(t, hq, func(string, bool) {})
+	awaitConfigProblem(t, hq, "")
+	hq.Client.HTTP = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	var terms [2]string
+	for i := range terms {
+		for range 2 { // the second waits for the first
+			reloadWith(func(s *config.Settings) error { s.FileMB = 7; return nil })
+		}
+		var status api.Status
+		must(t, hq.Client.Diagnostics().Status(t.Context(), &status))
+		if terms[i] = status.Raft.Term; !status.Ready || terms[i] != terms[0] {
+			t.Errorf("not ready: %q, Raft terms %q", status.NotReady, terms)
+		}
+	}
+}
+
 func TestReload_KeepsAnOfflineBranchUnlocked(t *testing.T) {
 	t.Parallel()
 	hq, branch, _, contact := newSealedPair(t)
