@@ -107,6 +107,7 @@ func fillMasterStatus(s *api.Status, m master.Status) {
 		Frozen:         m.Frozen,
 		Backup:         m.Backup,
 		BackupAt:       m.BackupAt,
+		NoBackupTarget: n.backups == nil && !n.env.Hosted,
 		Raft:           m.Raft,
 		Store: api.StoreStatus{
 			Bytes: st.Bytes, FreePages: st.FreePages, OpenReads: st.OpenReads, Commits: st.Commits,

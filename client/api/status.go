@@ -60,7 +60,8 @@ type MasterStatus struct {
 	Frozen         []FrozenNode `json:"frozen,omitempty"`
 	Backup         crm.Rev      `json:"backup"` // revision of the last announced backup; 0 if there is none
 	BackupAt       time.Time    `json:"backup_at,omitzero"`
-	NoRecoveryKey  bool         `json:"no_recovery_key,omitempty"` // the master knows no key with which an admin can restore backups
+	NoBackupTarget bool         `json:"no_backup_target,omitempty"` // this master makes no scheduled backups
+	NoRecoveryKey  bool         `json:"no_recovery_key,omitempty"`  // the master knows no key with which an admin can restore backups
 	Store          StoreStatus  `json:"store"`
 	Raft           RaftStatus   `json:"raft"`
 }

@@ -60,8 +60,10 @@ var HintsByCode = map[crm.Code]string{
 const unreachableHint = "select a node with --addr, TRADEPOST_ADDR or `tradepost context use`, or start one with `tradepost serve`"
 
 // unreachableHostHint is the hint for a host that does not respond to a `tradepost org` command.
-const unreachableHostHint = "check that `tradepost org serve` is running at this address; " +
-	"the command may have taken effect, so check `tradepost org list` before you repeat it"
+const unreachableHostHint = "check that `tradepost org serve` is running at this address"
+
+// unknownOutcomeHint is added to it if the host may have received the command.
+const unknownOutcomeHint = "; the command may have taken effect, so check `tradepost org list` before you repeat it"
 
 // ExitCode returns the exit code of a command that ended with err.
 func ExitCode(err error) int {
@@ -162,6 +164,9 @@ func (c *Env) PrintError(cmd *cobra.Command, err error) {
 	if e.Code == crm.CodeUnavailable && c.SelectedURL != "" && e.Item == c.SelectedURL {
 		if hint = unreachableHint; cmd != nil && strings.HasPrefix(cmd.CommandPath(), "tradepost org ") {
 			hint = unreachableHostHint
+			if op, ok := errors.AsType[*net.OpError](err); !ok || op.Op != "dial" && op.Op != "proxyconnect" {
+				hint += unknownOutcomeHint
+			}
 		}
 	}
 	if e.Code == app.CodeStepUp && c.SelectedURL != "" {

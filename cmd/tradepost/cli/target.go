@@ -172,6 +172,16 @@ func (c *Env) resolveTarget(useCurrentContext bool, localSettings func() (config
 	return t, nil
 }
 
+// RemoteAddr returns the address that [Env.Client] uses, or "" if that is the node on this machine or is unknown.
+func (c *Env) RemoteAddr() string {
+	s, _ := c.NodeSettings("", "")
+	t, _ := c.resolveTarget(c.LocalNodeVariable() == "", func() (config.Settings, error) { return s, nil })
+	if t.isLocal || datadir.PathExists(s.Dir) && (t.addr == localURL(s) || t.addr == s.NodeURL()) {
+		return ""
+	}
+	return t.addr
+}
+
 // selectedContext returns the context that --context or TRADEPOST_CONTEXT names, or else the current
 // context if useCurrentContext is true. It returns the zero Context if none applies.
 func (c *Env) selectedContext(useCurrentContext bool) (contexts.Context, error) {

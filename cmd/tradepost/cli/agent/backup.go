@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -142,19 +143,45 @@ const (
 // allNetworks is an allowlist that lets the CLI connect to any endpoint that the user specifies.
 var allNetworks = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
+// override returns s with the target and the credentials of the flags.
+func (bf *backupFlags) override(s backup.Settings) backup.Settings {
+	s.Target, s.CredentialsFile = cmp.Or(bf.from, s.Target), cmp.Or(bf.credentialsFile, s.CredentialsFile)
+	if abs, err := filepath.Abs(s.Target); err == nil && !strings.Contains(s.Target, "://") {
+		s.Target = abs
+	}
+	return s
+}
+
+// checkTargetSource fails if neither the flags nor the local settings s name a target. A remote master's target is
+// never used, because its path and credentials apply only at that machine.
+func checkTargetSource(ctx context.Context, c *cli.Env, bf *backupFlags, s config.Settings) error {
+	remote := c.RemoteAddr()
+	switch {
+	case bf.from != "" || s.Backup.Target != "" && remote == "":
+		return nil
+	case s.Backup.Target != "":
+		c.Note("Using the backup target that is configured on this machine, not that of %s.", remote)
+		return nil
+	case remote == "":
+		return cli.UsageError("--from", "no backup target; pass a directory or bucket, or set backup.target in tradepost.yaml")
+	}
+	target := "the target"
+	if schedule, err := masterSchedule(ctx, c); err == nil {
+		target += " " + schedule.Target
+	}
+	return cli.UsageError("--from", "this command reads %s directly, not through %s; "+
+		"run it on a master, or pass the target as this machine reaches it", target, remote)
+}
+
 func openBackupTarget(ctx context.Context, c *cli.Env, bf *backupFlags) (t *backup.Target, inv backup.Inventory, err error) {
 	s, err := c.NodeSettings(bf.config, bf.dir)
 	if err != nil {
 		return nil, inv, err
 	}
-	targetSettings := backup.Settings{Target: cmp.Or(bf.from, s.Backup.Target), CredentialsFile: cmp.Or(bf.credentialsFile, s.Backup.CredentialsFile)}
-	if targetSettings.Target == "" {
-		return nil, inv, cli.UsageError("--from", "no backup target; pass a directory or bucket, or set backup.target in tradepost.yaml")
+	if err := checkTargetSource(ctx, c, bf, s); err != nil {
+		return nil, inv, err
 	}
-	if abs, err := filepath.Abs(targetSettings.Target); err == nil && !strings.Contains(targetSettings.Target, "://") {
-		targetSettings.Target = abs
-	}
-	if t, err = backup.Open(targetSettings, allNetworks); err != nil {
+	if t, err = backup.Open(bf.override(s.Backup), allNetworks); err != nil {
 		return nil, inv, err
 	}
 	ctx, cancel := cli.WithTimeout(ctx, c)
@@ -220,7 +247,8 @@ does not respond, read the target directly and list everything in it.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if bf.from == "" && bf.config == "" {
 			err := listMasterBackups(cmd.Context(), c)
-			if local, _ := c.NodeSettings("", ""); err == nil || cli.ExitCode(err) != cli.ExitUnavailable || local.Backup.Target == "" {
+			local, _ := c.NodeSettings("", "")
+			if crm.CodeOf(err) != crm.CodeUnavailable || c.RemoteAddr() != "" || local.Backup.Target == "" {
 				return err
 			}
 			c.Note("The master does not respond; reading the backup target of the local node.")
@@ -238,12 +266,16 @@ does not respond, read the target directly and list everything in it.`,
 	return cmd
 }
 
-func listMasterBackups(ctx context.Context, c *cli.Env) error {
+func masterSchedule(ctx context.Context, c *cli.Env) (backupset.Schedule, error) {
 	cl, err := c.Client()
 	if err != nil {
-		return err
+		return backupset.Schedule{}, err
 	}
-	s, err := cl.Backups().Schedule(ctx)
+	return cl.Backups().Schedule(ctx)
+}
+
+func listMasterBackups(ctx context.Context, c *cli.Env) error {
+	s, err := masterSchedule(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -382,8 +414,10 @@ func backupRestore(c *cli.Env) *cobra.Command {
 		Short: "Restore a cluster from a backup",
 		Long: `Download a backup and restore its snapshot. NAME defaults to the latest backup. If --dir
 does not contain a node, as on a new machine, it takes the node identity of the master
-that created the backup. It must then be reachable at the address of one of the former
-masters. A FILE from "tradepost backup run" needs no recovery key, but a master's --dir.
+that created the backup. If its address is not that of a former master, add its URL to
+"masters" in each branch's tradepost.yaml. A new directory makes no backups unless you pass
+--resume-backups, so that a test restore leaves the target unchanged.
+A FILE from "tradepost backup run" needs no recovery key, but a master's --dir.
 
 ` + restoreHelp,
 		Example: `  tradepost backup restore --from /var/backups/tradepost --recovery-key recovery.key --url https://hq1.example.com
@@ -391,6 +425,7 @@ masters. A FILE from "tradepost backup run" needs no recovery key, but a master'
 		Args: cli.WantArgs("[NAME]"),
 	}
 	rf.register(cmd)
+	resume := cmd.Flags().Bool("resume-backups", false, "save --from as this master's backup target; not for a test restore")
 	keysOnly := cmd.Flags().Bool("keys-only", false, "only add the backup's field encryption keys to a stopped master, and keep its data")
 	bf.register(cmd)
 	cmd.Flags().StringVar(&bf.identityFile, "recovery-key", "", backupIdentityHelp)
@@ -398,6 +433,12 @@ masters. A FILE from "tradepost backup run" needs no recovery key, but a master'
 		s, err := loadSettings(c, &rf.settingsFlags, cmd.Flags())
 		if err != nil {
 			return err
+		}
+		if *resume {
+			if bf.from == "" || *keysOnly || rf.ignoreRunningMasters {
+				return cli.UsageError("--resume-backups", "use it with --from, and without --keys-only and --%s", cli.IgnoreMastersFlag)
+			}
+			s.Backup = bf.override(s.Backup)
 		}
 		if bf.from == "" && !*keysOnly && namesFile(args) {
 			restore := func(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {

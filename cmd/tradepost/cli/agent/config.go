@@ -40,6 +40,11 @@ output contains no secrets.`,
 	sf.registerConfigAndDir(cmd)
 	cmd.Flags().BoolVar(&origin, "origin", false, "show the file and line or the variable that set each value")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if addr := c.RemoteAddr(); addr != "" && sf.config+sf.values.Dir+c.LocalNodeVariable() == "" {
+			return cli.UsageError(addr, "this command reads only local files; run it on that node's machine, or pass --dir or --config")
+		} else if addr != "" {
+			c.Note("These are the settings on this machine, not those of %s.", addr)
+		}
 		settings, err := settingsWithOrigins(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
@@ -75,6 +80,9 @@ func settingCell(v any) string {
 // settingsWithOrigins returns the result of loadSettings, with the origin of each value.
 func settingsWithOrigins(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (outputs []SettingOutput, err error) {
 	s, err := loadSettings(c, sf, flags)
+	if err == nil && len(s.SourceFiles()) == 0 {
+		c.Note("Found no %s, so these are the defaults. For the settings of the service, use sudo.", s.Path(config.FileName))
+	}
 	origins := originsOf(c, s, flags)
 	for _, setting := range s.List() {
 		outputs = append(outputs, SettingOutput{setting.Key, setting.Value(), cmp.Or(origins[setting.Key], "default")})

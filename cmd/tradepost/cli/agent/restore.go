@@ -156,10 +156,18 @@ the old masters in the meantime are lost. See docs/operations/backup.md.`,
 // finishRestore saves the master's settings unless it is hosted, and prints the result and the next command.
 func finishRestore(c *cli.Env, s config.Settings, result datadir.Restored) error {
 	dir, nextCommand := s.Dir, startCommandLine(c, s)
-	if name, ok := host.OrgOfDir(dir); ok {
+	name, isHosted := host.OrgOfDir(dir)
+	if isHosted {
 		nextCommand = "tradepost org resume " + name
 	} else if err := datadir.SaveSettings(s); err != nil {
 		return err
+	}
+	if !isHosted && s.Backup.Target == "" {
+		c.Note("Warning: this master will make no backups. Unless it is a test copy, set backup.target and backup.keep in %s.",
+			s.Path(config.FileName))
+	} else if !isHosted {
+		c.Note("This master will back up to its backup.target, and delete the backups there that backup.keep (%v) does not select. "+
+			"If it is a test copy, remove the target before you start it.", s.Backup.Keep)
 	}
 	c.Note("Keep this output for your auditor. Document numbers skip ahead, because lost documents may have used some.")
 	c.Note("Next: %s", nextCommand)

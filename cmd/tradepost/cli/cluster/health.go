@@ -94,6 +94,8 @@ func setupFindings(s api.Status, now time.Time) (out []preflight.Finding) {
 	if m := s.MasterStatus; m != nil {
 		warnIf(m.NoRecoveryKey && s.FieldEncryption, "recovery key", "the cluster has no key with which an admin can restore a backup",
 			"Run tradepost operator key rotate --recovery-key, and keep the key away from the server.")
+		warnIf(m.NoBackupTarget, "backup schedule", "this master makes no backups, because it has no target",
+			"Set backup.target in tradepost.yaml at every master, and run systemctl reload tradepost.")
 		warnIf(now.Sub(m.BackupAt) > overdueBackupAge, "backup", "no backup in the last 36 hours",
 			"Run tradepost backup list to see the last error or how to set up backups.")
 	}

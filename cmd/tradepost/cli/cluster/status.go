@@ -180,6 +180,9 @@ func addMasterRows(g *cli.Grid, s api.Status, now time.Time) {
 	}
 	g.Add("raft", raft)
 	g.Add("last backup", formatLastBackup(s.MasterStatus, now))
+	if s.NoBackupTarget {
+		g.Add("backups", "not scheduled at this master (set backup.target in tradepost.yaml)")
+	}
 	if s.Quota != nil {
 		users, storage := cli.FormatOrgUsage(*s.Usage, *s.Quota)
 		g.Add("quota", "users: "+users+", storage: "+storage)
