@@ -22,20 +22,21 @@ const fileHeader = "# Settings of this node. `tradepost node config show` lists 
 	"# To apply a change, run `systemctl reload tradepost`, or send SIGHUP to the node.\n"
 
 // Load returns the defaults, overridden by the [FileName] in dir if it exists, and then by extraFile unless that is "".
-// The files cannot change the directory. Errors are those of [Settings.LoadFile].
-func Load(dir, extraFile string) (Settings, error) {
+// The files cannot change the directory. Besides the errors of [Settings.LoadFile], it refuses a file that has lost content.
+func Load(dir, extraFile string) (Settings, error) { return load(dir, extraFile, source.read) }
+
+func load(dir, extraFile string, read func(source) ([]byte, error)) (Settings, error) {
 	s := Default()
-	s.Dir, s.ExtraFile = dir, extraFile
-	if info, err := os.Stat(s.Path(FileName)); err == nil && info.Size() == 0 { // the node would move to loopback
-		return s, Invalid(s.Path(FileName), "the file is empty; write the node's settings again, "+
-			"such as \"url: https://crm.example.com\", or delete the file to use the defaults")
-	}
-	for _, file := range s.SourceFiles() {
-		if err := s.LoadFile(file); err != nil {
+	s.Dir, s.ExtraFile, s.loaded = dir, extraFile, map[string][]byte{}
+	for _, src := range s.sources() {
+		text, err := read(src)
+		if err == nil {
+			err = s.decode(src.path, text)
+		}
+		if s.Dir, s.loaded[src.lastGood] = dir, text; err != nil {
 			return s, err
 		}
 	}
-	s.Dir = dir
 	return s, nil
 }
 

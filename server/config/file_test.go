@@ -49,3 +49,31 @@ func TestProxyPassword_IsSavedButNotShown(t *testing.T) {
 		}
 	}
 }
+
+func TestLastGood_OutlivesDamage(t *testing.T) {
+	const good = "# mine\nurl: https://a.example.com\nproxy: http://p:3128\n"
+	for file, extra := range map[string]string{config.FileName: "", "extra.yaml": "extra.yaml"} {
+		t.Chdir(t.TempDir())
+		load := func(text string) (config.Settings, error) {
+			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			return config.Load(".", extra)
+		}
+		s, err := load(good)
+		if err = errors.Join(err, s.SaveLastGood()); err != nil {
+			t.Fatal(err)
+		}
+		for text, valid := range map[string]bool{
+			"": false, "\n": false, "# mine\n": false, good[:25]: false, good[:len(good)-2]: false, good + "traget: x": false,
+			"{}": true, strings.TrimSpace(good): true, "# mine\nurl: https://a.example.com\n": true,
+		} {
+			if _, err := load(text); (err == nil) != valid {
+				t.Errorf("%s with %q: got %v, want valid: %t", file, text, err, valid)
+			}
+			if last, err := config.LoadLastGood(".", extra); err != nil || len(last.Changes(s)) > 0 {
+				t.Errorf("%s with %q: the last good settings differ: %v", file, text, err)
+			}
+		}
+	}
+}

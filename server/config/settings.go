@@ -83,6 +83,8 @@ type Settings struct {
 	Files  s3blob.Settings `yaml:"files"`  // masters only: a bucket for file content
 	Backup backup.Settings `yaml:"backup"` // backup destination, encryption recipients and schedule; a replica uses only the target
 	Host   Host            `yaml:"host"`   // `tradepost org serve` only: limits of organizations, and sign-up
+
+	loaded map[string][]byte // the content of the files that Load has read, by the path of their last good copy
 }
 
 // Addresses are host:port pairs. An empty Gossip disables gossip.
@@ -135,6 +137,10 @@ func (s *Settings) LoadFile(path string) error {
 	if err != nil {
 		return Invalid(path, "cannot read the file: %v", err)
 	}
+	return s.decode(path, b)
+}
+
+func (s *Settings) decode(path string, b []byte) error {
 	d := yaml.NewDecoder(bytes.NewReader(b))
 	d.KnownFields(true)
 	if err := d.Decode(s); err != nil && !errors.Is(err, io.EOF) {

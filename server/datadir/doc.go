@@ -11,6 +11,8 @@
 //	admin.token           the first bearer token, for the CLI on this machine
 //	address.txt           the IP address of the URL, if the machine itself has had it
 //	start.txt             the setup or sign-in link of the last start
+//	*.last-good           the configuration files that the node last ran with
+//	start.failed          exists between a start that refused the configuration and the next one
 //	lease.json            replicas: the offline lease, which limits how long cached permissions are valid
 //	uses.json             when each service account last used this node
 //	crashes               the background work that is running, or that crashes have interrupted

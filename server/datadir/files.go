@@ -112,6 +112,9 @@ func RemoveIfExists(path string) error {
 // AddressFile holds the IP address of the node's URL, if the machine itself has had it.
 const AddressFile = "address.txt"
 
+// FailedStartFile marks that the last start has reported an invalid configuration to systemd.
+const FailedStartFile = "start.failed"
+
 // StartMessageFile holds the link that a node printed when it started, for the command that started its service.
 const StartMessageFile = "start.txt"
 

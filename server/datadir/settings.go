@@ -17,6 +17,9 @@ func SaveSettings(s config.Settings) error {
 	if old, _ := os.ReadFile(path); err != nil || bytes.Equal(old, text) { // the file may be mounted read-only
 		return err
 	}
+	if err := RemoveIfExists(path + config.LastGoodSuffix); err != nil { // a node must not return to its former address
+		return err
+	}
 	if err := atomicfile.Write(path, text, 0o600); err != nil {
 		return Errorf("save settings", path, "%v; check the disk, and repeat the command", err)
 	}

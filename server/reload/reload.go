@@ -50,9 +50,10 @@ type Service interface {
 // Signals delivers the requests to reload.
 type Signals = <-chan os.Signal
 
-// Config configures a [Supervisor]. All fields are required.
+// Config configures a [Supervisor]. Only Rejected is optional.
 type Config struct {
 	Settings config.Settings // those to start with
+	Rejected error           // why Settings are the last good ones instead of the configured ones
 	Env      config.Env
 	Level    *slog.LevelVar                  // of Env.Logger
 	Load     func() (config.Settings, error) // reads and validates the settings again
@@ -77,12 +78,22 @@ func Open(cfg Config, open func(config.Env) (Service, error)) (_ *Supervisor, er
 	sv := &Supervisor{cfg: cfg, ports: ports{listen: cfg.Env.ListenHTTP}}
 	sv.cfg.Env.ListenHTTP, sv.cfg.Env.ConfigProblem = sv.ports.open, sv.problem.Load
 	sv.wanted, sv.cfg.Env.Reload = make(chan struct{}, 1), sv.request
+	if cfg.Rejected != nil {
+		sv.reject(cfg.Rejected)
+	}
 	if sv.service, err = open(sv.cfg.Env); err != nil {
 		return nil, err
 	}
 	files, _ := sv.service.Check(cfg.Settings) // a host starts even if one organization's file is invalid
 	sv.files = digestOf(cfg.Settings, files)
+	sv.saveLastGood()
 	return sv, nil
+}
+
+func (sv *Supervisor) saveLastGood() {
+	if err := sv.cfg.Settings.SaveLastGood(); err != nil {
+		sv.cfg.Env.Logger.Warn("failed to save a copy of the configuration", "error", err)
+	}
 }
 
 // Status returns the status of the service. It is safe to call during Run.
@@ -218,6 +229,7 @@ func (sv *Supervisor) reopen(closed Service, next *change) (Service, error) {
 
 func (sv *Supervisor) accept(next *change) {
 	sv.cfg.Settings, sv.files = next.settings, next.files
+	sv.saveLastGood()
 	sv.cfg.Level.Set(next.settings.Level())
 	var problem *api.NodeProblem
 	if len(next.deferred) > 0 {
@@ -234,10 +246,11 @@ func (sv *Supervisor) accept(next *change) {
 var secretPattern = regexp.MustCompile("(://)\\S*@|(!!\\w+) `[^`]*`")
 
 func (sv *Supervisor) reject(err error) {
-	const remedy = "Correct it, and run `systemctl reload tradepost` or send SIGHUP. Until then, a restart may fail."
+	const remedy = "Correct it, and run `systemctl reload tradepost` or send SIGHUP. " +
+		"Until then, the node uses its last good settings, from *" + config.LastGoodSuffix + " in its data directory."
 	sv.problem.Store(&api.NodeProblem{Code: CodeInvalid, Remedy: remedy,
 		Message: "The changed configuration was not applied: " + secretPattern.ReplaceAllString(err.Error(), "$1$2")})
-	sv.cfg.Env.Logger.Error("failed to reload the configuration; keeping the previous one", "error", err, "fix", remedy)
+	sv.cfg.Env.Logger.Error("failed to apply the configuration; keeping the previous one", "error", err, "fix", remedy)
 }
 
 type digest [sha256.Size]byte

@@ -28,8 +28,26 @@ func (c *Env) NodeSettings(configFile, dir string) (config.Settings, error) {
 	if err != nil {
 		return config.Default(), err
 	}
+	return c.settingsFrom(config.Load, configFile, dir)
+}
+
+// LastGoodSettings is like [Env.NodeSettings], with the files as they were when the node last applied them.
+func (c *Env) LastGoodSettings(configFile, dir string) (config.Settings, error) {
+	dir, _ = c.ExplicitDir(configFile, dir) // a wrong directory has no copy of the invalid file
+	return c.settingsFrom(config.LoadLastGood, configFile, dir)
+}
+
+// RunningSettings returns [Env.LastGoodSettings], or [Env.NodeSettings] if the node has never run.
+func (c *Env) RunningSettings(configFile, dir string) (config.Settings, error) {
+	if s, err := c.LastGoodSettings(configFile, dir); err == nil {
+		return s, nil
+	}
+	return c.NodeSettings(configFile, dir)
+}
+
+func (c *Env) settingsFrom(load func(dir, file string) (config.Settings, error), configFile, dir string) (config.Settings, error) {
 	dir = cmp.Or(dir, c.defaultDir())
-	s, err := config.Load(dir, c.ConfigFile(configFile))
+	s, err := load(dir, c.ConfigFile(configFile))
 	s.LoadEnv(c.LookupEnv)
 	s.Dir = dir
 	return s, err
@@ -70,7 +88,7 @@ func (c *Env) DataDir(flagValue string) (string, error) {
 	if flagValue != "" {
 		return flagValue, nil
 	}
-	s, err := c.NodeSettings("", "")
+	s, err := c.RunningSettings("", "")
 	return s.Dir, err
 }
 
@@ -92,7 +110,7 @@ func (c *Env) LocalNodeVariable() string {
 // Client returns a client for the selected node. The address and the token file each come from the
 // flags, the environment, the current context or the node on this machine, in that order.
 func (c *Env) Client() (*client.Client, error) {
-	return c.newClient(c.LocalNodeVariable() == "", func() (config.Settings, error) { return c.NodeSettings("", "") })
+	return c.newClient(c.LocalNodeVariable() == "", func() (config.Settings, error) { return c.RunningSettings("", "") })
 }
 
 // LocalClient is like [Env.Client], for commands that examine the local node with settings s. It ignores
@@ -174,7 +192,7 @@ func (c *Env) resolveTarget(useCurrentContext bool, localSettings func() (config
 
 // RemoteAddr returns the address that [Env.Client] uses, or "" if that is the node on this machine or is unknown.
 func (c *Env) RemoteAddr() string {
-	s, _ := c.NodeSettings("", "")
+	s, _ := c.RunningSettings("", "")
 	t, _ := c.resolveTarget(c.LocalNodeVariable() == "", func() (config.Settings, error) { return s, nil })
 	if t.isLocal || datadir.PathExists(s.Dir) && (t.addr == localURL(s) || t.addr == s.NodeURL()) {
 		return ""

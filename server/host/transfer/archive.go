@@ -27,7 +27,8 @@ func Pack(ctx context.Context, w io.Writer, skip func(name string) bool, dirs ..
 	archive := tar.NewWriter(compressed)
 	for _, dir := range dirs {
 		err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
-			isLocal := name == markerFile || name == datadir.BucketFile || name == config.FileName
+			isConfig := name == config.FileName || strings.HasSuffix(name, config.LastGoodSuffix)
+			isLocal := name == markerFile || name == datadir.BucketFile || isConfig
 			skipped := isLocal || strings.HasPrefix(name, "before-") || skip != nil && skip(name)
 			switch {
 			case err == nil && skipped && e.IsDir():

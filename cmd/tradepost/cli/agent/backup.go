@@ -176,6 +176,9 @@ func checkTargetSource(ctx context.Context, c *cli.Env, bf *backupFlags, s confi
 func openBackupTarget(ctx context.Context, c *cli.Env, bf *backupFlags) (t *backup.Target, inv backup.Inventory, err error) {
 	s, err := c.NodeSettings(bf.config, bf.dir)
 	if err != nil {
+		s, err = c.RunningSettings(bf.config, bf.dir)
+	}
+	if err != nil {
 		return nil, inv, err
 	}
 	if err := checkTargetSource(ctx, c, bf, s); err != nil {

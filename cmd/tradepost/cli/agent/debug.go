@@ -48,7 +48,7 @@ the node is down.`,
 		if duration <= 0 || duration > api.MaxProfileDuration {
 			return cli.UsageError("--duration", "invalid duration %s: must be greater than 0s and at most %s", duration, api.MaxProfileDuration)
 		}
-		s, err := loadSettings(c, &sf, cmd.Flags())
+		s, err := loadUsableSettings(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}

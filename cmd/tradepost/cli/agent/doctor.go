@@ -72,12 +72,18 @@ The exit code is 1 if a check fails.`,
 	sf.registerConfigAndDir(cmd)
 	cli.AddDetailedExitCodeFlag(cmd, &detailed, "there are warnings")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		s, err := loadSettings(c, &sf, cmd.Flags())
-		if err != nil {
-			return err
+		s, invalid := loadSettings(c, &sf, cmd.Flags())
+		running, err := loadLastGoodSettings(c, &sf, cmd.Flags())
+		switch {
+		case invalid != nil && err != nil:
+			return invalid
+		case invalid != nil:
+			s = running
+		case err != nil:
+			running = s
 		}
 		m := preflightMachine(c, s)
-		findings, err := runningFindings(cmd.Context(), c, s, &m)
+		findings, err := runningFindings(cmd.Context(), c, running, &m)
 		if err != nil {
 			_, hasAddr := c.LookupEnv("TRADEPOST_ADDR")
 			finding := noStatusFinding(s, err, hasAddr || cmd.Flags().Changed("addr"))
@@ -91,14 +97,14 @@ The exit code is 1 if a check fails.`,
 		if url := s.ReverseProxyURL(); url != "" && !isReported {
 			findings = append(findings, proxyFinding(cmd.Context(), url))
 		}
-		findings = slices.Concat([]preflight.Finding{settingsFinding(s)}, m.Check(cmd.Context()), findings)
+		findings = slices.Concat([]preflight.Finding{settingsFinding(cmp.Or(invalid, s.CheckStart()))}, m.Check(cmd.Context()), findings)
 		return cluster.ReportFindings(c, findings, detailed, checksFailedMessage)
 	}
 	return cmd
 }
 
-func settingsFinding(s config.Settings) preflight.Finding {
-	if err := s.CheckStart(); err != nil {
+func settingsFinding(err error) preflight.Finding {
+	if err != nil {
 		return preflight.Finding{Check: "settings", Severity: preflight.Failure, Detail: err.Error(),
 			Remedy: "Fix the setting, or make its file readable by the user that runs the node."}
 	}

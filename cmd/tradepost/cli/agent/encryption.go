@@ -30,7 +30,7 @@ func localNodeCommand(c *cli.Env, cmd *cobra.Command, run func(cmd *cobra.Comman
 	sf.registerConfigAndDir(cmd)
 	cmd.Args = cli.WantArgs()
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		s, err := loadSettings(c, &sf, cmd.Flags())
+		s, err := loadUsableSettings(c, &sf, cmd.Flags())
 		if err == nil && datadir.HasNode(s.Dir) {
 			err = platform.BecomeOwner(s.Dir) // the kernel ties a disk key to the user who added it
 		}

@@ -31,8 +31,8 @@ own subdomain of --url, and its own data, keys and users. Manage them with the o
 			return err
 		}
 		tuneRuntime(c)
-		sv, err := reload.Open(cfg, func(env config.Env) (reload.Service, error) {
-			h, err := host.Open(cfg.Settings, env)
+		sv, err := cfg.open(cmd.Context(), c, func(s config.Settings, env config.Env) (reload.Service, error) {
+			h, err := host.Open(s, env)
 			return host.Reloadable{Host: h}, err
 		})
 		if err != nil {

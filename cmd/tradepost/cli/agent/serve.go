@@ -52,7 +52,8 @@ browser to create the first admin. It works once, within 24 hours.
 
 Settings come from these sources, highest precedence first: flags, TRADEPOST_* environment
 variables (such as TRADEPOST_URL), the --config file, and tradepost.yaml in --dir, which init
-and join write. SIGHUP reloads them. An invalid change is reported, and changes nothing.`,
+and join write. SIGHUP reloads them. If a file is invalid, at a reload or a start, the node
+uses the files that it last ran with, and reports the problem config_invalid.`,
 		Example: `  tradepost serve --dir /var/lib/tradepost`,
 		Args:    cli.WantArgs(),
 	}
@@ -66,6 +67,9 @@ and join write. SIGHUP reloads them. An invalid change is reported, and changes 
 			return err
 		}
 		if *dryRun {
+			if cfg.Rejected != nil {
+				return cfg.Rejected
+			}
 			_, err := datadir.ReadIdentity(cfg.Settings.Dir)
 			return err
 		}
@@ -75,7 +79,7 @@ and join write. SIGHUP reloads them. An invalid change is reported, and changes 
 		if err := joinIfMissing(ctx, c, ff, cfg.Settings, cfg.Env); err != nil {
 			return err
 		}
-		if cfg.Settings, err = cfg.Load(); err != nil { // init and join save settings
+		if err := cfg.load(); err != nil { // init and join save settings
 			return err
 		}
 		return serveNode(ctx, c, cfg)
@@ -83,7 +87,7 @@ and join write. SIGHUP reloads them. An invalid change is reported, and changes 
 	return cmd
 }
 
-func serveNode(ctx context.Context, c *cli.Env, cfg reload.Config) error {
+func serveNode(ctx context.Context, c *cli.Env, cfg startup) error {
 	s := cfg.Settings
 	cfg.Env.Restartable = c.CheckRestart
 	if err := server.Seed(ctx, s, cfg.Env); err != nil {
@@ -103,7 +107,7 @@ func serveNode(ctx context.Context, c *cli.Env, cfg reload.Config) error {
 			cfg.Env.Logger.Warn("failed to save the link", "error", err)
 		}
 	}
-	sv, err := reload.Open(cfg, func(env config.Env) (reload.Service, error) {
+	sv, err := cfg.open(ctx, c, func(s config.Settings, env config.Env) (reload.Service, error) {
 		n, err := server.UnlockAndOpen(ctx, s, env)
 		return &server.Reloadable{Node: n, Announce: announce}, err
 	})
@@ -115,8 +119,8 @@ func serveNode(ctx context.Context, c *cli.Env, cfg reload.Config) error {
 
 // reloadConfig loads the settings of a node or host that runs in this process. From then on, SIGHUP reloads them.
 // Root first restarts as the owner of the data directory, who controls the settings.
-func reloadConfig(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (cfg reload.Config, err error) {
-	s, err := c.NodeSettings(sf.config, sf.values.Dir)
+func reloadConfig(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (cfg startup, err error) {
+	s, err := c.RunningSettings(sf.config, sf.values.Dir)
 	if err == nil {
 		err = returnFilesToOwner(s.Dir)
 	}
@@ -128,8 +132,8 @@ func reloadConfig(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (cfg relo
 	}
 	cfg.Signals, cfg.Level = c.CatchHangup(), new(slog.LevelVar)
 	cfg.Load = func() (config.Settings, error) { return loadStartableSettings(c, sf, flags) }
-	if cfg.Settings, err = cfg.Load(); err == nil {
-		cfg.Level.Set(cfg.Settings.Level())
+	cfg.loadLastGood = func() (config.Settings, error) { return loadLastGoodSettings(c, sf, flags) }
+	if err = cfg.load(); err == nil {
 		cfg.Env = envWithLogger(c, newLoggerAt(c, cfg.Settings, cfg.Level))
 	}
 	return cfg, err

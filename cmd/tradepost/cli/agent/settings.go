@@ -101,6 +101,29 @@ func loadSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.S
 	if err != nil {
 		return s, err
 	}
+	return sf.apply(c, s, flags)
+}
+
+// loadLastGoodSettings is loadSettings for [cli.Env.LastGoodSettings].
+func loadLastGoodSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.Settings, error) {
+	s, err := c.LastGoodSettings(sf.config, sf.values.Dir)
+	if err != nil {
+		return s, err
+	}
+	return sf.apply(c, s, flags)
+}
+
+// loadUsableSettings is loadSettings, but replaces invalid settings with the last good ones, and warns.
+func loadUsableSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.Settings, error) {
+	s, err := loadSettings(c, sf, flags)
+	if last, lastErr := loadLastGoodSettings(c, sf, flags); err != nil && lastErr == nil {
+		c.Note("Warning: using the last good settings: %v", err)
+		return last, nil
+	}
+	return s, err
+}
+
+func (sf *settingsFlags) apply(c *cli.Env, s config.Settings, flags *pflag.FlagSet) (_ config.Settings, err error) {
 	for _, f := range stringSettingFlags {
 		if flags.Changed(f.name) {
 			*f.field(&s) = *f.field(&sf.values)
