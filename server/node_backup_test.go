@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -101,4 +102,22 @@ func testBackupRestoresLostMaster(t *testing.T) {
 		t.Error("the files unpacked by a killed restore were not removed")
 	}
 	servertest.Eventually(t, hasZenith)
+}
+
+func TestBackup_IsScheduledAtAFollower(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		trio := servertest.NewTrio(t)
+		leader, i := trio.Nodes[trio.Leader()], (trio.Leader()+1)%3
+		key, err := age.GenerateX25519Identity()
+		must(t, err)
+		trio.Nodes[i].Stop()
+		trio.Settings[i].Backup.Target, trio.Settings[i].Backup.Recipients = t.TempDir(), []string{key.Recipient().String()}
+		trio.Start(i)
+		servertest.Eventually(t, func() error {
+			if s, err := leader.Status(t.Context()); err != nil || !s.IsLeader || !s.NoBackupTarget || s.BackupAt.IsZero() {
+				return fmt.Errorf("got %+v, %v, want a leader that has no target and knows of a backup", s.MasterStatus, err)
+			}
+			return nil
+		})
+	})
 }
