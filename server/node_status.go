@@ -39,6 +39,7 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	}
 	if n.master != nil {
 		fillMasterStatus(&s, n.master.Status())
+		s.NoBackupTarget = n.backups == nil && !n.env.Hosted
 		s.NoRecoveryKey = n.keys.Ring().RecoveryKey().Public == ""
 		if n.env.Hosted {
 			usage, _ := Hosted{n}.Usage(ctx) // a node that cannot count its users must still report its status
@@ -107,7 +108,6 @@ func fillMasterStatus(s *api.Status, m master.Status) {
 		Frozen:         m.Frozen,
 		Backup:         m.Backup,
 		BackupAt:       m.BackupAt,
-		NoBackupTarget: n.backups == nil && !n.env.Hosted,
 		Raft:           m.Raft,
 		Store: api.StoreStatus{
 			Bytes: st.Bytes, FreePages: st.FreePages, OpenReads: st.OpenReads, Commits: st.Commits,

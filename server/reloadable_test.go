@@ -99,7 +99,7 @@ func TestReload_HoldsRequestsAndReopensOnlyForAChange(t *testing.T) {
 	t.Parallel()
 	hq := servertest.NewMaster(t)
 	hq.Stop()
-	reloadWith := supervise(t, hq, func(string, bool) {})
+	reloadWith := supervise(t, hq, func(server.StartLink) {})
 	awaitConfigProblem(t, hq, "")
 	hq.Client.HTTP = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	var terms [2]string
