@@ -36,14 +36,14 @@ func Run(ctx context.Context, o Options, env config.Env, w io.Writer) (err error
 	defer func() { err = errors.Join(err, c.Close()) }()
 	fmt.Fprintf(w, "Ready after %s. Data directory: %s\n\n", formatDuration(time.Since(start)), c.dir)
 	term := console{c, w}
+	if !o.Story {
+		return term.serve(ctx)
+	}
 	if err := term.writeNodeTable(ctx); err != nil {
 		return err
 	}
-	if o.Story {
-		fmt.Fprintln(w)
-		return Story(ctx, c, w)
-	}
-	return term.serve(ctx)
+	fmt.Fprintln(w)
+	return Story(ctx, c, w)
 }
 
 // A console presents a cluster to the user of `tradepost dev`.
@@ -59,6 +59,10 @@ const clientPause = 500 * time.Millisecond
 func (c console) serve(ctx context.Context) (err error) {
 	load, err := c.NewLoad(ctx, c.opts.Clients)
 	if err != nil {
+		return err
+	}
+	// NewLoad waits for an idle cluster, so a script must not learn the addresses before it returns.
+	if err := c.writeNodeTable(ctx); err != nil {
 		return err
 	}
 	var registered contextRegistration
