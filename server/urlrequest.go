@@ -46,7 +46,7 @@ func (u *urlRequest) update(ctx context.Context, n *Node, record discovery.Node,
 			Message: "the node's new URL " + url + " is not approved, so browsers may show a certificate error there",
 			Remedy:  "Approve it " + approve}
 	}
-	if old := u.problem.Swap(problem); problem != nil && (old == nil || old.String() != problem.String()) {
+	if old := u.problem.Swap(problem); problem != nil && (old == nil || old.Message != problem.Message) {
 		n.log().Warn("the node's URL needs attention", "problem", problem.Message, "remedy", problem.Remedy)
 	}
 	if n.replica == nil {
