@@ -188,6 +188,7 @@ func TestEveryListHasJSON(t *testing.T) {
 	args := map[string][]string{
 		"channel campaign show": {"Spring"},
 		"backup list":           {"--from", t.TempDir()},
+		"node config show":      {"--dir", t.TempDir()},
 		"record list":           {"account"},
 		"record duplicate list": {"account"},
 		"record get":            {"account", account},
