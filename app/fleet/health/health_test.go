@@ -74,6 +74,10 @@ func TestOfPeer_DoesNotTrustAnOldReport(t *testing.T) {
 }
 
 func TestPeer_AgesWithoutALeader(t *testing.T) {
+	gone := Peer{Reachability: api.Unreachable, Now: time.Unix(100, 0), LastSeen: time.Unix(60, 0)}
+	if got := *gone.WithoutLeader(70 * time.Second).LagSeconds(); got != 70 {
+		t.Errorf("a branch that left after the leader did has a lag of %v s, want 70", got)
+	}
 	report := &api.NodeReport{LagSeconds: 37, Sync: api.SyncStatus{State: api.SyncUpToDate}}
 	for lag, want := range map[time.Duration]string{50 * time.Second: "up_to_date 50", 72 * time.Second: "catching_up 72"} {
 		p := Peer{Reachability: api.Reachable, Report: report, Sync: &report.Sync}.WithoutLeader(lag)

@@ -88,7 +88,7 @@ func (p Peer) WithoutLeader(lag time.Duration) Peer {
 func (p Peer) LagSeconds() *float64 {
 	switch {
 	case p.Reachability == api.Unreachable && !p.LastSeen.IsZero() && !p.Removed:
-		return new(p.Now.Sub(p.LastSeen).Seconds())
+		return new(max(p.Now.Sub(p.LastSeen), p.minLag).Seconds())
 	case p.Reachability != api.Reachable || p.Report == nil || p.Removed:
 		return nil
 	case p.minLag.Seconds() > p.Report.LagSeconds && p.Report.Sync.Records == 0:
