@@ -234,7 +234,7 @@ func isMachineURL(node *crm.Record, url string) bool {
 	}
 	return slices.ContainsFunc([]crm.FieldID{crm.NodeRaftAddr, crm.NodeSyncAddr}, func(f crm.FieldID) bool {
 		host, _, _ := net.SplitHostPort(node.Value(f).Str())
-		return host == nodeurl.Host(url)
+		return host == nodeurl.Host(url) && !nodeurl.IsLoopbackHost(host) // on loopback, a load balancer has the same host
 	})
 }
 
