@@ -146,6 +146,9 @@ func printNoSteps(ctx context.Context, c *cli.Env, cl *client.Client, plan *plan
 	if err != nil {
 		return err
 	}
+	if p.Reverses != 0 && plan.Move.Serial < p.Serial { // a rollback is always recorded
+		return printRolloutProgress(c, p.RolloutProgress)
+	}
 	progress, result := p.RolloutProgress, fmt.Sprintf("The current placement is recorded as rollout %d.", p.Serial)
 	if p.Digest != plan.Digest {
 		progress, result = api.RolloutProgress{State: api.RolloutNone}, "No rollout was started."
