@@ -14,8 +14,8 @@ import (
 
 // WebCA returns the PEM certificate of the cluster's web CA, which signs for nodes on private networks. It needs no
 // token. Ask a master, because whoever controls the node chooses the answer.
-func (d Diagnostics) WebCA(ctx context.Context) ([]byte, error) {
-	resp, err := d.c.Stream(ctx, "/web-ca.crt")
+func (di Diagnostics) WebCA(ctx context.Context) ([]byte, error) {
+	resp, err := di.c.Stream(ctx, "/web-ca.crt")
 	if err != nil {
 		return nil, err
 	}

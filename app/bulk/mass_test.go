@@ -118,7 +118,8 @@ func testMassPatchAndUndo(t *testing.T, master, branch *servertest.Node) {
 	master.WantCount(t, "account", `description == "old"`, 119)
 	master.WantCount(t, "account", `"b" in tags`, 0)
 	wantMassUpdate(t, servertest.RunMassUpdate(t, master.Client, undoOf(job)), api.JobDone, api.JobCounts{Unchanged: 119}, "A003 conflict")
-	if _, err := master.Client.Records().Undo(ctx, api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeConflict || strings.Contains(err.Error(), "tradepost undo") {
+	_, err = master.Client.Records().Undo(ctx, api.UndoRequest{}, 0)
+	if crm.CodeOf(err) != crm.CodeConflict || strings.Contains(err.Error(), "tradepost undo") {
 		t.Errorf("undo of an edit that undid a mass update: got %v, want a conflict that does not suggest an undo", err)
 	}
 
