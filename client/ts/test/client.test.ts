@@ -52,7 +52,18 @@ describe("Client", { timeout: 240_000 }, () => {
     t.after(() => receiver.close());
     await once(receiver, "listening");
     const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
-    const added = await cli("channel", "webhook", "set", "leads", "--url", url, "--events", "lead.created", "-o", "json");
+    const added = await cli(
+      "channel",
+      "webhook",
+      "set",
+      "leads",
+      "--url",
+      url,
+      "--events",
+      "lead.created",
+      "-o",
+      "json",
+    );
     const { secret } = JSON.parse(added).item;
     const received = once(receiver, "request");
     await connect().crm.records("lead").create({ last_name: "Costa" });
