@@ -436,3 +436,20 @@ func TestSubscribe_DeliversChanges(t *testing.T) {
 		}
 	})
 }
+
+// Until its election timeout, a follower sends its first edit to the restarted master, which no longer leads.
+func TestCluster_FirstEditWaitsForTheSuccessorOfARestartedLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newTestCluster(t, 3, func(_ int, c *Config) { c.Volatile = false })
+		restart := func(m *testMaster) {
+			n := int(m.node)
+			r.kill(m)
+			r.start(m, n)
+		}
+		author := r.follower()
+		restart(author) // it now needs a new admission
+		r.waitFor("the follower to be ready", func() bool { return author.Ready() == nil })
+		restart(r.leader())
+		r.commit(author, createAccount(newID(), "first", "north"))
+	})
+}

@@ -286,6 +286,9 @@ func (c *committer) ensureAdmitted(ctx context.Context) error {
 	var f syncproto.Frame
 	err := c.raftNode.Retry(ctx, func() (err error) {
 		f, err = c.upstream.Handshake(ctx, h)
+		if busy, ok := f.(*syncproto.Busy); ok { // such as from a former leader that has just restarted
+			return &crm.Error{Code: crm.CodeNoLeader, Op: "edit", Message: busy.Reason}
+		}
 		return err
 	})
 	if err != nil {
@@ -297,8 +300,6 @@ func (c *committer) ensureAdmitted(ctx context.Context) error {
 		return c.raftNode.WaitRev(ctx, f.Head)
 	case *syncproto.Frozen:
 		return &crm.Error{Code: crm.CodeFrozen, Op: "edit", Message: f.Reason}
-	case *syncproto.Busy:
-		return &crm.Error{Code: crm.CodeNoLeader, Op: "edit", Message: f.Reason}
 	case *syncproto.Refused:
 		return &crm.Error{Code: f.Code, Op: "edit", Message: f.Message}
 	}
