@@ -1,6 +1,7 @@
 import type { Middleware } from "openapi-fetch";
 import { gapDetector } from "./changes";
 import { errorText, loadErrorTexts } from "./errorText";
+import { idleTimeout } from "./idleTimeout";
 import { isUnattended, markSignedIn, reauthenticator } from "./reauth";
 import { createApi, type JsonResponse, type Operations, type Options } from "./request";
 import { roamingSite } from "./roaming";
@@ -61,7 +62,10 @@ function recovery(resend: () => Promise<Response>): Middleware {
 
 // api sends requests to the node that served this page. If the node is down, it throws a Problem with code
 // "unreachable".
-export const api = createApi("/api/v1", { unreachable, middleware: (resend) => [recovery(resend), sessionState] });
+export const api = createApi("/api/v1", {
+  unreachable,
+  middleware: (resend) => [recovery(resend), sessionState, idleTimeout],
+});
 
 // Reads maps the paths of the GET routes to their operations.
 export type Reads = Operations<"/api/v1", "get">;

@@ -1,7 +1,6 @@
 import { QueryClient, queryOptions, useQuery } from "@tanstack/react-query";
 import { localizeSchema } from "../ui/labels";
 import { api, Problem } from "./client";
-import { withIdleTimeout } from "./idleTimeout";
 import type { Entity } from "./types";
 
 export const queryClient = new QueryClient({
@@ -37,7 +36,7 @@ export const useCompanyCurrency = (): string =>
 export const useStatus = () =>
   useQuery({
     queryKey: ["status"],
-    queryFn: ({ signal }) => withIdleTimeout(signal, (signal) => api.get("/status", { signal })),
+    queryFn: () => api.get("/status"), // without a signal, so that the idle timeout applies
     refetchInterval: ({ state: { data } }) => {
       const reconnecting = data?.connected === false && data.sync?.state !== "offline";
       return reconnecting || data?.sync?.state === "catching_up" ? 1_000 : 5_000;

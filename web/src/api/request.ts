@@ -2,6 +2,7 @@
 // the types that `npm run types` generates from docs/api/openapi.json.
 import createClient, { type Middleware } from "openapi-fetch";
 import { idempotency } from "./idempotency";
+import { idle } from "./idleTimeout";
 import type { paths } from "./schema";
 import type { WithFields, WithItems } from "./types";
 
@@ -52,7 +53,7 @@ interface Config {
 }
 
 type AnyOperation = { parameters: object; requestBody: Json<unknown> };
-type AnyOptions = { body?: unknown; signal?: AbortSignal };
+type AnyOptions = { body?: unknown; signal?: AbortSignal | null };
 
 // createApi returns a client for the routes under base, at the node that served this page.
 export function createApi<Base extends string>(base: Base, config: Config): Client<Base> {
@@ -61,11 +62,12 @@ export function createApi<Base extends string>(base: Base, config: Config): Clie
     bodySerializer: (body: unknown) => (body instanceof Blob ? body : JSON.stringify(body)),
     fetch: (request) =>
       fetchComplete(request).catch((error) => {
-        throw request.signal.aborted ? error : config.unreachable();
+        throw request.signal.aborted && request.signal.reason !== "idle" ? error : config.unreachable();
       }),
   });
   async function send(method: Method, path: string, options: AnyOptions = {}): Promise<Response> {
-    const { body, signal, ...params } = options;
+    // The idle timeout ends what its caller cannot cancel. File transfers are exempt: they can delay the heartbeats.
+    const { body, signal = body instanceof Blob ? null : idle.signal, ...params } = options;
     const { response } = await client.request(method, path, {
       baseUrl: location.origin + base,
       params,
@@ -88,7 +90,7 @@ export function createApi<Base extends string>(base: Base, config: Config): Clie
     put: call("put"),
     patch: call("patch"),
     delete: call("delete"),
-    getResponse: (path: string, options?: AnyOptions) => send("get", path, options),
+    getResponse: (path: string, options?: AnyOptions) => send("get", path, { signal: null, ...options }),
   };
   return api as Client<Base>;
 }
