@@ -152,7 +152,7 @@ func schemaOf(key string, v reflect.Value, descriptions map[string]string) map[s
 }
 
 // CheckStart reports problems that would make server.Open fail on this machine even though the settings
-// are valid. It checks the referenced files, the gossip address and the type of the Raft log. The error
+// are valid. It checks the referenced files, the gossip address and that the URL was not lost. The error
 // has code invalid. CheckStart changes nothing, so the node may be running.
 func (s *Settings) CheckStart() error {
 	if s.WebCert != "" {
@@ -166,7 +166,7 @@ func (s *Settings) CheckStart() error {
 		}
 	}
 	_, err := s.Traces.Authorization()
-	return cmp.Or(err, s.checkGossip())
+	return cmp.Or(err, s.checkGossip(), s.checkURLKept())
 }
 
 // checkGossip returns an error if other nodes could not reach the gossip address. It is not part of

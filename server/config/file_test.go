@@ -77,3 +77,20 @@ func TestLastGood_OutlivesDamage(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckStart_RefusesALostURL(t *testing.T) {
+	const lan, local = "https://192.168.20.57", "http://127.0.0.1:8400"
+	for _, c := range []struct {
+		last, next string
+		refused    bool
+	}{{lan, "", true}, {lan, local, false}, {lan, lan, false}, {local, "", false}, {"", "", false}} {
+		s := config.Default()
+		s.Dir, s.URL = t.TempDir(), c.next
+		if err := os.WriteFile(s.Path(config.FileName+config.LastGoodSuffix), []byte("url: "+c.last), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.CheckStart(); (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), `restore "url: `+lan) {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/tradepost-crm/tradepost/fleet/nodeurl"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/dirowner"
 )
@@ -75,7 +76,7 @@ func (src source) read() ([]byte, error) {
 	switch {
 	case isBlank && yaml.Unmarshal(last, &lastKeys) == nil && len(lastKeys) > 0:
 		return nil, Invalid(src.path, "the file is missing or has lost all its settings; copy %s to it, "+
-			"or write {} in it if the node needs none, not even url and proxy", src.lastGood)
+			"or write {} in it if the node needs none, not even a proxy", src.lastGood)
 	case isCutInLine(text, last):
 		return nil, Invalid(src.path, "the file is truncated; copy %s to it, or end its last line if it is complete", src.lastGood)
 	case len(text) > 0:
@@ -92,4 +93,17 @@ func isCutInLine(text, whole []byte) bool {
 	rest, isPrefix := bytes.CutPrefix(whole, text)
 	endsLine := func(b []byte) bool { return bytes.HasSuffix(b, []byte("\n")) }
 	return isPrefix && len(text) > 0 && !endsLine(text) && endsLine(whole) && len(bytes.TrimSpace(rest)) > 0
+}
+
+// checkURLKept refuses settings without a URL if the node last ran with one that other machines can use. It is not part
+// of [Load], because the URL may have moved to the environment or a flag.
+func (s *Settings) checkURLKept() error {
+	if s.URL != "" {
+		return nil
+	}
+	if last, err := LoadLastGood(s.Dir, s.ExtraFile); err == nil && last.URL != "" && !nodeurl.IsLoopback(last.canonicalURL()) {
+		return Invalid("url", `the setting is missing, so users could no longer reach the node; restore "url: %s", `+
+			`or write "url: http://%s:%s" to serve only this machine`, last.URL, loopback, httpPort)
+	}
+	return nil
 }
