@@ -23,6 +23,7 @@ const statusTexts = () => ({
   waiting: i18n.t("Waiting for the command to be run on the branch’s server."),
   joined: i18n.t("The server has joined, but is not available yet. If its command failed, run it again."),
   downloading: i18n.t("The server is downloading its data."),
+  blocked: i18n.t("This node needs attention"),
   ready: i18n.t("The branch is ready."),
 });
 
@@ -44,16 +45,17 @@ function steps(stage: NewBranch["stage"]): Step[] {
 // BranchProgress shows how far a new branch is, and what to do next.
 export function BranchProgress(props: Props) {
   const { token, node, stage } = props;
+  const step = stage === "blocked" ? "joined" : stage;
   return (
     <Card withBorder component="section" aria-label={token.site}>
       <Stack gap="sm">
         <Title order={2} size="h4">
           {token.site}
         </Title>
-        <StepBar label={i18n.t("Progress")} steps={steps(stage)} />
+        <StepBar label={i18n.t("Progress")} steps={steps(step)} />
         <Text role="status">{statusTexts()[stage]}</Text>
         {(stage === "waiting" || stage === "expired") && <JoinCommand {...props} />}
-        {stage === "joined" && <AnchorLink to="/fleet">{i18n.t("Sync status")}</AnchorLink>}
+        {step === "joined" && <AnchorLink to="/fleet">{i18n.t("Sync status")}</AnchorLink>}
         {progressRows(node?.sync).map(([label, value]) => (
           <Text key={label} size="sm">
             {label}: {value}

@@ -6,15 +6,22 @@ type Token = Api["JoinTokenInfo"];
 export interface NewBranch {
   token: Token;
   node?: FleetNode;
-  stage: "expired" | "waiting" | "joined" | "downloading" | "ready";
+  stage: "expired" | "waiting" | "joined" | "downloading" | "blocked" | "ready";
 }
+
+// With these problems a node is only degraded, but its users cannot start to work.
+const setupProblems = ["url_address_lost", "url_unapproved", "proxy_down", "sync_stalled"];
 
 function stageOf(token: Token, node?: FleetNode): NewBranch["stage"] {
   if (token.status === "expired") return "expired";
   if (token.status === "open") return "waiting";
-  if (!node || node.health.state === "unknown") return "joined";
-  if (node.health.problems?.some((p) => p.code === "starting")) return "downloading";
-  return node.health.state === "unavailable" ? "joined" : "ready";
+  const codes = node?.health.problems?.map((p) => p.code) ?? [];
+  if (!node || codes.includes("unreachable")) return "joined";
+  // On a slow link, the master sees the download long before the node's first health report.
+  if (node.health.state === "unknown") return node.sync?.state === "catching_up" ? "downloading" : "joined";
+  if (codes.some((code) => setupProblems.includes(code))) return "blocked";
+  if (codes.includes("starting")) return "downloading";
+  return node.health.state === "unavailable" ? "blocked" : "ready";
 }
 
 // newBranches returns the branches that are being set up, newest first. One that has joined is listed until its
