@@ -3,11 +3,9 @@ import { ActionIcon, Box, Group } from "@mantine/core";
 import { useState } from "react";
 import type { FleetNode } from "../../api/fleet";
 import { healthOf, isOffline, upstreamOf } from "./health";
-import type { Point } from "./spread";
-import { coastlines, height, type PlacedMarker, placeMarkers, width } from "./world";
+import { coastlines, fitView, height, maxZoom, type PlacedMarker, placeMarkers, width } from "./world";
 
 const markerRadius = 9; // marker radius at zoom 1
-const maxZoom = 8;
 
 type PlacedNode = PlacedMarker<FleetNode>;
 
@@ -21,9 +19,11 @@ interface Props {
 // WorldMap shows node locations and their upstream connections. The table on FleetPage presents the same
 // information as text.
 export function WorldMap({ nodes, currentNode, selected, onSelect }: Props) {
-  const [zoom, setZoom] = useState(1);
+  const fitted = fitView(nodes);
+  const [zoom = fitted.zoom, setZoom] = useState<number>();
   const markers = placeMarkers(nodes, (2.3 * markerRadius) / zoom);
-  const middle = markers.find((m) => m.node.node === selected)?.city ?? boundingBoxCenter(markers.map((m) => m.city));
+  const focus = zoom > fitted.zoom ? selected : undefined; // a selection does not move a map that shows every node
+  const middle = markers.find((m) => m.node.node === focus)?.city ?? fitted.center;
   const [w, h] = [width / zoom, height / zoom];
   const left = Math.min(Math.max(middle[0] - w / 2, 0), width - w);
   const top = Math.min(Math.max(middle[1] - h / 2, 0), height - h);
@@ -161,11 +161,3 @@ function Marker(props: {
     </g>
   );
 }
-
-const boundingBoxCenter = (points: Point[]): Point => {
-  const middle = (i: 0 | 1) => {
-    const values = points.map((p) => p[i]);
-    return values.length ? (Math.min(...values) + Math.max(...values)) / 2 : 0;
-  };
-  return [middle(0), middle(1)];
-};

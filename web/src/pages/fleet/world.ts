@@ -36,3 +36,17 @@ export function placeMarkers<T extends Coordinates>(nodes: T[], minDistance: num
   );
   return located.map((marker, i) => ({ ...marker, position: position[i] ?? marker.city }));
 }
+
+export const maxZoom = 16;
+
+// fitView returns the center of the nodes' cities, and the largest zoom, a power of 2, that shows them with a margin.
+export function fitView(nodes: Coordinates[]): { center: Point; zoom: number } {
+  const cities = placeMarkers(nodes, 0).map((marker) => marker.city);
+  if (cities.length === 0) return { center: [width / 2, height / 2], zoom: 1 };
+  const [xs, ys] = [cities.map(([x]) => x), cities.map(([, y]) => y)];
+  const [left, right, top, bottom] = [Math.min(...xs), Math.max(...xs), Math.min(...ys), Math.max(...ys)];
+  const share = Math.max((right - left) / width, (bottom - top) / height);
+  let zoom = maxZoom;
+  while (zoom > 1 && share * zoom > 0.8) zoom /= 2;
+  return { center: [(left + right) / 2, (top + bottom) / 2], zoom };
+}
