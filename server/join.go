@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/reach"
+	"github.com/tradepost-crm/tradepost/internal/tunnel"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -103,7 +105,7 @@ const (
 func joinAnyMaster[Reply syncproto.Frame](ctx context.Context, j auth.JoinString, req *syncproto.Join, env config.Env) (none Reply, _ error) {
 	cfg := auth.PinnedTLS(j.CAPin, env.Now, auth.ALPNJoin)
 	for attempt, interrupted := 1, false; ; attempt++ {
-		var failures []string
+		var proxyFailures, failures []string
 		for _, addr := range j.Endpoints {
 			resp, err := sendJoin(ctx, addr, cfg, req, env)
 			if reply, ok := resp.(Reply); ok {
@@ -115,6 +117,10 @@ func joinAnyMaster[Reply syncproto.Frame](ctx context.Context, j auth.JoinString
 				interrupted = true
 			} else if e, ok := errors.AsType[*crm.Error](err); ok && e.Code != crm.CodeNoLeader && e.Code != crm.CodeUnavailable {
 				return none, err
+			}
+			if e, ok := errors.AsType[tunnel.ProxyError](err); ok { // behind a proxy, the sync port is expected to fail
+				proxyFailures = append(proxyFailures, e.Error())
+				continue
 			}
 			if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "dial" && req.Check {
 				err = reach.Path{From: reach.Joiner, To: "the master", Port: reach.Sync, Addr: addr}.DialError(err)
@@ -129,7 +135,11 @@ func joinAnyMaster[Reply syncproto.Frame](ctx context.Context, j auth.JoinString
 			}
 		}
 		const advice = "no master is available; check the network and that a master is running, then try again: "
-		return none, &crm.Error{Code: crm.CodeUnavailable, Op: "join", Message: advice + strings.Join(failures, "; ")}
+		message := strings.Join(append(slices.Compact(proxyFailures), failures...), "; ")
+		if len(proxyFailures) == 0 {
+			message = advice + message
+		}
+		return none, &crm.Error{Code: crm.CodeUnavailable, Op: "join", Message: message}
 	}
 }
 

@@ -169,3 +169,20 @@ func TestOffline_NamesTheProxyAndItsFileOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestJoin_NamesAProxyFailureFirst(t *testing.T) {
+	t.Parallel()
+	token, err := auth.JoinString{Token: auth.JoinToken{ID: "00000000"}, Role: auth.RoleReplica, Endpoints: []string{"a:7400", "b:7400"},
+		MasterURLs: map[string]string{"a:7400": "https://a.example.com", "b:7400": "https://b.example.com"}}.Encode()
+	must(t, err)
+	s, env := servertest.Settings(t), servertest.Env()
+	s.Proxy = "http://proxy:3128"
+	env.Dial = func(context.Context, string) (net.Conn, error) {
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	}
+	_, err = server.Join(t.Context(), s, token, env)
+	const cause = "cannot reach the proxy proxy:3128"
+	if got := fmt.Sprint(err); !strings.HasPrefix(got, "join: "+cause) || strings.Count(got, cause) != 1 || strings.Contains(got, "7400") {
+		t.Errorf("got %q, want only %q and its fix", got, cause)
+	}
+}

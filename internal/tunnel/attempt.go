@@ -91,7 +91,7 @@ func (a *attempt) race(parent context.Context) (port, web result) {
 	case <-time.After(a.headStart):
 	}
 	web.conn, web.err = a.dialer.dialWeb(ctx, a.url)
-	_, proxyFailed := errors.AsType[proxyError](web.err)
+	_, proxyFailed := errors.AsType[ProxyError](web.err)
 	if web.err == nil {
 		cancel()
 	} else if proxyFailed && a.before.working != direct {

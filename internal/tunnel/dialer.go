@@ -77,7 +77,7 @@ func (d *Dialer) dialWeb(ctx context.Context, u *url.URL) (net.Conn, error) {
 	if proxy := cmp.Or(d.proxy, EnvironmentProxy(u.String())); proxy != "" {
 		c, err := d.dialProxy(ctx, proxy, hostPort(u))
 		if err != nil {
-			return nil, proxyError{err}
+			return nil, ProxyError{err}
 		}
 		return c, nil
 	}

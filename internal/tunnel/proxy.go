@@ -19,10 +19,10 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/peer"
 )
 
-// A proxyError is a failure to get a connection from a proxy. It never contains the credentials.
-type proxyError struct{ error }
+// A ProxyError is a failure to get a connection from a proxy. It never contains the credentials.
+type ProxyError struct{ error }
 
-func (e proxyError) Unwrap() error { return e.error }
+func (e ProxyError) Unwrap() error { return e.error }
 
 // ParseProxy parses the URL of an HTTP or HTTPS proxy. The default scheme is http. The error does not quote the
 // text, which may contain a password.
