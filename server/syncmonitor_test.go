@@ -137,12 +137,17 @@ func TestTraffic_SurvivesRestarts(t *testing.T) {
 func TestSync_LastSyncSurvivesOfflineRestart(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
-		time.Sleep(time.Minute) // virtual time
+		time.Sleep(3 * time.Minute) // virtual time
+		synced := branch.Replica().Status().AsOf
+		time.Sleep(2 * time.Second) // virtual time
+		if got := branch.SavedAsOf(); got.Before(synced) {
+			t.Errorf("a crash while online would leave %v, want at least %v", got, synced)
+		}
 		hq.Stop()
 		time.Sleep(time.Minute) // virtual time
 		want := branch.Replica().Status().AsOf
 		if got := branch.SavedAsOf(); !got.Equal(want) {
-			t.Errorf("a power cut would leave %v, want %v", got, want)
+			t.Errorf("a crash while offline would leave %v, want %v", got, want)
 		}
 		branch.Stop()
 		if s, err := servertest.Start(t, branch.Settings).Status(t.Context()); err != nil || !s.AsOf.Equal(want) {

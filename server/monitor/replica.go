@@ -2,7 +2,10 @@ package monitor
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -24,7 +27,7 @@ type Replica struct {
 	traffic trafficLog
 	file    statsFile[api.TrafficDay]
 
-	asOfFile statsFile[time.Time]
+	savedAsOf time.Time // used only by Run
 
 	mu      sync.Mutex // protects history, and keeps the samples in order
 	history syncstate.History
@@ -34,7 +37,6 @@ type Replica struct {
 func NewReplica(c Config, r *replica.Replica, blobs *blobsync.Replicator, counter *traffic.Counter) *Replica {
 	m := &Replica{cfg: c, replica: r, blobs: blobs, file: newStatsFile[api.TrafficDay](c, "traffic.json")}
 	m.traffic.Counter, m.traffic.days = counter, m.file.load()
-	m.asOfFile = newStatsFile[time.Time](c, asOfFileName)
 	return m
 }
 
@@ -73,10 +75,29 @@ func SavedAsOf(dir string, log *slog.Logger) time.Time {
 // TrafficDays returns the traffic of up to 31 days in UTC, oldest first.
 func (m *Replica) TrafficDays() []api.TrafficDay { return m.traffic.update(m.cfg.Now()) }
 
+// saveAsOf writes the time of the last sync if it has changed, which it does with every heartbeat. To need no fsync, it
+// overwrites one disk sector in place: a power cut leaves an earlier time, where a rename could leave an empty file.
+func (m *Replica) saveAsOf() error {
+	asOf := m.replica.Status().AsOf
+	if asOf.IsZero() || asOf.Equal(m.savedAsOf) {
+		return nil
+	}
+	f, err := os.OpenFile(filepath.Join(m.cfg.Dir, asOfFileName), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	const fixedWidth = `["2006-01-02T15:04:05.000000000Z"]`
+	_, err = f.WriteString(asOf.UTC().Format(fixedWidth))
+	if err = errors.Join(err, f.Truncate(int64(len(fixedWidth))), f.Close()); err == nil {
+		m.savedAsOf = asOf
+	}
+	return err
+}
+
 func (m *Replica) save() {
 	m.file.save(m.TrafficDays())
-	if asOf := m.replica.Status().AsOf; !asOf.IsZero() {
-		m.asOfFile.save([]time.Time{asOf})
+	if err := m.saveAsOf(); err != nil {
+		m.cfg.Logger.Warn("failed to save the time of the last sync", "error", err)
 	}
 }
 
@@ -84,14 +105,13 @@ func (m *Replica) save() {
 func (m *Replica) Run(ctx context.Context) error {
 	defer m.save()
 	var alert stallAlert
-	for savedAt, wasOffline, wasCurrent := time.Now(), true, false; concurrency.Sleep(ctx, time.Second); {
+	for savedAt := time.Now(); concurrency.Sleep(ctx, time.Second); {
 		m.TrafficDays()
 		status := m.Status()
-		// A power cut often follows the loss of the link.
-		offline, current := status.State == api.SyncOffline, wasCurrent || status.State == api.SyncUpToDate
-		if offline != wasOffline || current != wasCurrent || time.Since(savedAt) >= statsSaveInterval {
+		_ = m.saveAsOf() // save reports a lasting failure
+		if time.Since(savedAt) >= statsSaveInterval {
 			m.save()
-			savedAt, wasOffline, wasCurrent = time.Now(), offline, current
+			savedAt = time.Now()
 		}
 		if stalled := status.Stalled; alert.due(len(stalled) > 0, m.cfg.Now()) {
 			raiseStallAlert(m.cfg, m.cfg.Node, m.cfg.Site, stalled)
