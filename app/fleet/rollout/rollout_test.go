@@ -167,6 +167,9 @@ func TestNext_ChangesNothingWhileUnsafe(t *testing.T) {
 		{"demote Paris", withClockAndCert(2, 0, time.Hour), "paused: node 2 at London: the node certificate"},
 		{"verify Tokyo", func(s fixture) { s.sites["tokyo"] = siteRecord{rev: 10} }, "running: waiting for Tokyo to load"},
 		{"verify Frankfurt", func(s fixture) { s.NodeStatus[6] = NodeStatus{DigestMismatch: true} }, "paused: the digests of node 6"},
+		// After an abort, the next plan has no verify step for the nodes that have joined.
+		{"shift 10% of platform", func(s fixture) { s.sites["tokyo"] = siteRecord{rev: 10} }, "running: waiting for Tokyo to load"},
+		{"promote Frankfurt", func(s fixture) { s.sites["frankfurt"] = siteRecord{rev: 10} }, "running: waiting for Frankfurt to load"},
 		{"promote Frankfurt", failMaster, "paused: master 2 at London is down"},
 		{"shift 50% of platform", fillDisk, "paused: node 5 at Tokyo: the disk"},
 		{"shift 10% of platform", func(s fixture) { s.fleet.Nodes[4].URL = "" }, "paused: clients cannot be sent to Tokyo"},

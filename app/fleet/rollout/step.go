@@ -176,13 +176,17 @@ func (ev stepEval) setTerritories(site string, territories []string) stepResult 
 		crm.Input{Field: crm.SiteTerritories, Value: crm.ChoicesValue(territories...)}, crm.Input{Field: crm.SiteHome, Value: crm.TextValue(home)}))
 }
 
-func (ev stepEval) verify() stepResult {
-	result := stepResult{}
-	if problem := ev.nodeProblem(ev.step.Site); problem != "" {
+func (ev stepEval) verify() stepResult { return ev.verifySite(ev.step.Site) }
+
+// verifySite has a reason unless the site's node is healthy and has verified its records. The steps that give a node
+// clients or a vote check this too, because a plan has no verify step for what an aborted rollout added.
+func (ev stepEval) verifySite(site string) stepResult {
+	result, n := stepResult{}, ev.nodes[site]
+	if problem := ev.nodeProblem(site); problem != "" {
 		result = pause("%s", problem)
-	} else if status := ev.health.NodeStatus[ev.node.Node]; !status.hasStarted() || status.VerifiedRev < ev.sites[ev.node.Site].rev {
-		result = wait("waiting for %s to load its records and verify their digests", ev.step.Site)
-		result.compareHashes = ev.node.Master
+	} else if status := ev.health.NodeStatus[n.Node]; !status.hasStarted() || status.VerifiedRev < ev.sites[n.Site].rev {
+		result = wait("waiting for %s to load its records and verify their digests", site)
+		result.compareHashes = n.Master
 	}
 	return result
 }
@@ -204,6 +208,9 @@ func (ev stepEval) promote() stepResult {
 		return pause("%s", problem)
 	case ev.node.Voter:
 		return wait("waiting for %s to stay caught up long enough to become a voter", ev.step.Site)
+	}
+	if result := ev.verify(); result.reason != "" {
+		return result
 	}
 	return ev.setNodeField(crm.NodeSuffrage, "voter")
 }
@@ -228,6 +235,11 @@ func (ev stepEval) start() stepResult {
 }
 
 func (ev stepEval) shift() stepResult {
+	for _, site := range ev.destinations(ev.step.Role) {
+		if result := ev.verifySite(site); result.reason != "" && !ev.nodes[site].Voter {
+			return result
+		}
+	}
 	if problem := ev.destinationProblem(ev.role()); problem != "" {
 		return pause("%s", problem)
 	}
