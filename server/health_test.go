@@ -1,8 +1,14 @@
 package server_test
 
 import (
+	"bufio"
 	"context"
+	"crypto/tls"
+	"fmt"
 	"net"
+	"net/http"
+	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -14,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/servertest"
+	"github.com/tradepost-crm/tradepost/test/certtest"
 )
 
 func TestHealth_SlowLinkDoesNotFlap(t *testing.T) {
@@ -47,30 +54,64 @@ func TestHealth_BranchCannotReportOnAnother(t *testing.T) {
 	})
 }
 
+// A proxyState is how a reverse proxy behaves. The zero value accepts connections and never responds.
+type proxyState struct {
+	dialErr error
+	status  int
+}
+
+func serveAsProxy(conn net.Conn, cert tls.Certificate, state *atomic.Pointer[proxyState]) {
+	defer conn.Close()
+	stream := tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{cert}, SessionTicketsDisabled: true})
+	for r := bufio.NewReader(stream); ; {
+		_, err := http.ReadRequest(r)
+		if s := state.Load(); err != nil || s.dialErr != nil {
+			return
+		} else if s.status != 0 {
+			_, _ = fmt.Fprintf(stream, "HTTP/1.1 %d %s\r\n\r\n", s.status, http.StatusText(s.status))
+		}
+	}
+}
+
 func TestHealth_ReverseProxy(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
-		var dialErr atomic.Pointer[error]
-		dialErr.Store(new(error(syscall.ECONNREFUSED)))
+		dir := t.TempDir()
+		certtest.WriteWebCert(t, dir, 1)
+		cert, err := tls.LoadX509KeyPair(filepath.Join(dir, "web.crt"), filepath.Join(dir, "web.key"))
+		must(t, err)
+		var conns sync.WaitGroup
+		t.Cleanup(conns.Wait)
+		var state atomic.Pointer[proxyState]
+		state.Store(&proxyState{dialErr: syscall.ECONNREFUSED})
 		hq := servertest.NewMaster(t, func(s *config.Settings, env *config.Env) {
 			s.URL, s.BehindProxy = "https://crm.example", true
 			env.DialOwnURL = func(context.Context, string) (net.Conn, error) {
-				conn, _ := net.Pipe()
-				return conn, *dialErr.Load()
+				if err := state.Load().dialErr; err != nil {
+					return nil, err
+				}
+				near, far := net.Pipe()
+				conns.Go(func() { serveAsProxy(far, cert, &state) })
+				return near, nil
 			}
 		})
 		for _, step := range []struct {
-			name string
-			err  error
-			down bool
+			name  string
+			proxy proxyState
+			down  bool
 		}{
-			{"no hairpin NAT", syscall.ECONNREFUSED, false},
-			{"working", nil, false},
-			{"no DNS", &net.DNSError{IsNotFound: true}, false},
-			{"offline", context.DeadlineExceeded, false},
-			{"stopped", syscall.ECONNREFUSED, true},
-			{"started", nil, false},
+			{"no hairpin NAT", proxyState{dialErr: syscall.ECONNREFUSED}, false},
+			{"a firewall that only accepts", proxyState{}, false},
+			{"working", proxyState{status: 200}, false},
+			{"no DNS", proxyState{dialErr: &net.DNSError{IsNotFound: true}}, false},
+			{"offline", proxyState{dialErr: context.DeadlineExceeded}, false},
+			{"stopped", proxyState{dialErr: syscall.ECONNREFUSED}, true},
+			{"started", proxyState{status: 200}, false},
+			{"hanging", proxyState{}, true},
+			{"requiring a sign-in", proxyState{status: 401}, false},
+			{"wrong backend", proxyState{status: 502}, true},
+			{"corrected", proxyState{status: 200}, false},
 		} {
-			dialErr.Store(&step.err)
+			state.Store(&step.proxy)
 			servertest.PassTime(time.Minute)
 			s, err := hq.Status(t.Context())
 			must(t, err)

@@ -46,9 +46,14 @@ func TestDoctor_UnreadableKey(t *testing.T) {
 
 func TestDoctor_ReverseProxy(t *testing.T) {
 	t.Parallel()
-	proxy := httptest.NewServer(nil)
-	defer proxy.Close()
-	for addr, want := range map[string]preflight.Severity{proxy.Listener.Addr().String(): preflight.Good, "127.0.0.1:1": preflight.Warning} {
+	proxyWith := func(status int) string {
+		proxy := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+		t.Cleanup(proxy.Close)
+		return proxy.Listener.Addr().String()
+	}
+	for addr, want := range map[string]preflight.Severity{
+		proxyWith(200): preflight.Good, proxyWith(502): preflight.Warning, "127.0.0.1:1": preflight.Warning,
+	} {
 		findings := runChecks(t, "listen: {http: '127.0.0.1:0', sync: '127.0.0.1:0', raft: '127.0.0.1:0'}\nbehind_proxy: true\nurl: https://"+addr)
 		if severityOf(findings, "reverse proxy") != want {
 			t.Errorf("got findings %+v, want the proxy check to be %s", findings, want)

@@ -79,10 +79,11 @@ func IsAboutDisk(code crm.Code) bool {
 	return code == crm.CodeDiskFull || code == CodeDiskFailed || code == CodeDiskLow
 }
 
-// ProxyDown returns the problem of a server whose reverse proxy refuses connections. The server stays ready, because
+// ProxyDown returns the problem of a server whose reverse proxy does not work. The server stays ready, because
 // a proxy that checks its readiness might otherwise never accept connections again.
-func ProxyDown(url string) api.NodeProblem {
-	return failure(CodeProxyDown, url+" refuses connections", "Start the reverse proxy, and check its log.")[0]
+func ProxyDown(url string, cause error) api.NodeProblem {
+	return failure(CodeProxyDown, url+" "+cause.Error(),
+		"Check that the reverse proxy is running and can reach the node, and read its log.")[0]
 }
 
 func removed() []api.NodeProblem {

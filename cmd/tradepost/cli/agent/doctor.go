@@ -113,11 +113,11 @@ func settingsFinding(err error) preflight.Finding {
 
 // proxyFinding never fails, because users may reach a URL that this machine cannot.
 func proxyFinding(ctx context.Context, url string) preflight.Finding {
-	f := preflight.Finding{Check: "reverse proxy", Severity: preflight.Good, Detail: url + " accepts connections"}
-	proxy := monitor.Proxy{URL: url, Dial: config.Env{}.WithDefaults().Dial}
-	if err := proxy.Probe(ctx); monitor.IsRefused(err) {
-		p := health.ProxyDown(url)
-		f.Severity, f.Detail, f.Remedy = preflight.Warning, p.Message+" from this machine", p.Remedy
+	f := preflight.Finding{Check: "reverse proxy", Severity: preflight.Good, Detail: url + " responds"}
+	err := monitor.ProbeProxy(ctx, config.Env{}.WithDefaults().Dial, url)
+	if cause, ok := errors.AsType[monitor.ProxyError](err); ok {
+		p := health.ProxyDown(url, cause)
+		f.Severity, f.Detail, f.Remedy = preflight.Warning, "from this machine, "+p.Message, p.Remedy
 	} else if err != nil {
 		f.Detail = "cannot be checked from this machine: " + err.Error()
 	}
