@@ -114,10 +114,10 @@ func (k *sealedKeys) problem() *api.NodeProblem {
 	switch {
 	case k.Locked():
 		p := &api.NodeProblem{Code: keystore.CodeLocked, Blocking: !k.node.keyChecker.unused.Load(),
-			Message: "the keys are locked since a restart, so encrypted fields and authenticator app codes may not work",
+			Message: "the keys have been locked since a restart, so encrypted fields and authenticator app codes may not work",
 			Remedy:  "Ask a site manager to sign in with their password, or open " + httpapi.UnlockPath + " to enter an unlock key."}
 		if !p.Blocking {
-			p.Message = "the keys are locked since a restart, so encrypted fields cannot be filled in; no stored value is affected"
+			p.Message = "the keys have been locked since a restart, so encrypted fields cannot be filled in; no stored value is affected"
 		}
 		status := k.Status()
 		if status.Passwords == 0 {

@@ -107,7 +107,7 @@ func CheckConsent(m *planfile.Move, c planfile.Cluster, given planfile.Consent) 
 	var effects, flags []string
 	if sites := missing.OnlineOnly; len(sites) > 0 {
 		effects = append(effects, strings.Join(sites, ", ")+
-			" could no longer save edits offline, which takes a replica or a majority of the masters")
+			" could no longer save edits offline, which requires a replica or a majority of the masters")
 		flags = append(flags, "--allow-online-only "+strings.Join(sites, ","))
 	}
 	if sites := missing.Masters; len(sites) > 0 {

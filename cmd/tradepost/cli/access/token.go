@@ -60,7 +60,8 @@ func userRevoke(c *cli.Env) *cobra.Command {
 		Args:              cli.WantArgs("EMAIL"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
 		Long: `Revoke the API token of a user or contact, or a session from "tradepost user sessions", on
-this node. To revoke all of a user's on every node, run "tradepost user signout".`,
+this node. To revoke all of a user's tokens and sessions on every node, run
+"tradepost user signout".`,
 		Example: `  tradepost user revoke ana@example.com
   tradepost user revoke 4f1c09ab77de2310`,
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {

@@ -254,7 +254,7 @@ does not respond, read the target directly and list everything in it.`,
 			if crm.CodeOf(err) != crm.CodeUnavailable || c.RemoteAddr() != "" || local.Backup.Target == "" {
 				return err
 			}
-			c.Note("The master does not respond; reading the backup target of the local node.")
+			c.Note("The master is not responding; reading the backup target of the local node.")
 		}
 		_, inv, err := openBackupTarget(cmd.Context(), c, &bf)
 		if err != nil {

@@ -31,7 +31,7 @@ func configShow(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show",
 		Short: "Show the effective configuration",
-		Long: `Show the configuration that "tradepost serve" would use with the present files and
+		Long: `Show the configuration that "tradepost serve" would use with the current files and
 environment variables. The command does not contact a running node. The
 output contains no secrets.`,
 		Example: `  tradepost node config show --origin`,

@@ -100,6 +100,6 @@ func continueInit(c *cli.Env, o server.InitOptions) error {
 		return datadir.Errorf("init", dir, "the directory contains %s %d at site %s; start it with `%s`, or choose another directory",
 			id.Role, id.Node, id.Site, startCommandLine(c, o.Settings))
 	}
-	c.Note("Continuing with the cluster in %s. If you lack its recovery key, create a new one in Settings > Company.", dir)
+	c.Note("Continuing with the cluster in %s. If you do not have its recovery key, create a new one in Settings > Company.", dir)
 	return datadir.SaveSettings(o.Settings)
 }

@@ -91,7 +91,7 @@ func isServiceDir(c *cli.Env, dir string) bool {
 // finish starts the node that was created with s, or says how to. isFirst is true for the first master.
 func (sf *startFlags) finish(ctx context.Context, c *cli.Env, s config.Settings, isFirst bool) error {
 	if isFirst && s.TLSSource() == config.TLSACME {
-		c.Note("The masters get their certificates by ACME, which accepts the terms of service of the certificate authority.")
+		c.Note("The masters get their certificates by ACME. By using it, you accept the certificate authority's terms of service.")
 	}
 	switch {
 	case !sf.start:

@@ -48,7 +48,7 @@ before the key expires. If DIR has no key, a new one replaces the previous key.`
 			if err := m.run(ctx); err != nil {
 				return err
 			}
-			c.Note("Prometheus must be able to read %s, which only its owner can.", filepath.Join(m.dir, monitoring.TokenFile))
+			c.Note("Prometheus must be able to read %s. Only the owner of that file can read it.", filepath.Join(m.dir, monitoring.TokenFile))
 			return cli.PrintDone(c, "wrote", filepath.Join(m.dir, monitoring.ConfigFile))
 		}),
 	}

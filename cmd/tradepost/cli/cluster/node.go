@@ -27,11 +27,11 @@ func nodeNotes(nodes []api.Node) (notes []string) {
 			notes = append(notes, fmt.Sprintf("Node %d at %s runs an older version than other nodes. Upgrade it.", n.Node, n.Site))
 		}
 		if n.RequestedURL != "" {
-			notes = append(notes, fmt.Sprintf("Node %d at %s asks for the URL %s. If that is correct, run `tradepost node approve %[1]d`.",
+			notes = append(notes, fmt.Sprintf("Node %d at %s has requested the URL %s. If that is correct, run `tradepost node approve %[1]d`.",
 				n.Node, n.Site, n.RequestedURL))
 		}
 		if e := n.Enrollment; e != nil {
-			notes = append(notes, fmt.Sprintf("%s waits for approval. If the branch shows the same code, "+
+			notes = append(notes, fmt.Sprintf("%s is waiting for approval. If the branch shows the same code, "+
 				"run `tradepost node approve %d %s`.", n.Site, n.Node, e.Code))
 		}
 	}

@@ -137,7 +137,7 @@ func writeRemoval(w io.Writer, held api.NodeHoldings, stolen bool) {
 	fmt.Fprintf(w, "Removed node %d at %s. Its certificate is no longer accepted.\n\n", held.Node, held.Site)
 	if held.Master {
 		fmt.Fprintln(w, "Its disk contains all records, all password hashes, the encryption keys and the key of the cluster's CA.")
-		fmt.Fprintln(w, "Whoever has that key can pose as any node. Erase the disk, or see docs/administration/security.md.")
+		fmt.Fprintln(w, "Anyone with that key can impersonate any node. Erase the disk, or see docs/administration/security.md.")
 	} else {
 		territories := cmp.Or(strings.Join(held.Territories, ", "), "(none)")
 		fmt.Fprintf(w, "Its disk contains shared data and these territories: %s\n", territories)

@@ -18,7 +18,7 @@ import (
 
 func jobListCommand(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Short: "List jobs, and show whether the queue runs", Args: cli.WantArgs(),
+		Use: "list", Short: "List jobs, and show whether the queue is running", Args: cli.WantArgs(),
 		Example: "  tradepost job list\n  tradepost job list --state failed",
 	}
 	kind := cmd.Flags().String("kind", "", "list only this kind, such as import, mass_update, webhook or report")

@@ -24,7 +24,7 @@ func jobQueueCommand(c *cli.Env) *cobra.Command {
 			})}
 	}
 	return cli.CommandGroup(&cobra.Command{Use: "queue", Short: "Pause or resume the whole job queue",
-		Long: `Pause or resume the whole job queue. "tradepost job list" shows whether it runs.`},
+		Long: `Pause or resume the whole job queue. "tradepost job list" shows whether it is running.`},
 		status("pause", "Stop starting outbound jobs, such as webhooks and emails", client.Jobs.PauseQueue),
 		status("resume", "Run jobs again after a pause or a restore", client.Jobs.ResumeQueue))
 }
