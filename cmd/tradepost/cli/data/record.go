@@ -426,15 +426,21 @@ func lookUpRecord(ctx context.Context, api *client.Client, entity, field, value 
 // findView returns the saved view with the given name or ID.
 func findView(ctx context.Context, cl *client.Client, entity, name string) (api.View, error) {
 	views, err := cl.Views().List(ctx, entity)
+	if err != nil {
+		return api.View{}, err
+	}
+	return findSaved(views, "view for "+entity, name, func(v api.View) (id, name string) { return v.ID, v.Name })
+}
+
+// findSaved returns the first item whose ID or name is ref, ignoring the case and accents of a name.
+func findSaved[T any](items []T, kind, ref string, keys func(T) (id, name string)) (none T, err error) {
 	var names []string
-	for _, v := range views {
-		if v.ID == name || crm.FoldText(v.Name) == crm.FoldText(name) {
-			return v, nil
+	for _, item := range items {
+		id, name := keys(item)
+		if id == ref || crm.FoldText(name) == crm.FoldText(ref) {
+			return item, nil
 		}
-		names = append(names, v.Name)
+		names = append(names, name)
 	}
-	if err == nil {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such saved view for " + entity + query.Suggest(name, names)}
-	}
-	return api.View{}, err
+	return none, &crm.Error{Code: crm.CodeNotFound, Item: ref, Message: "no such saved " + kind + query.Suggest(ref, names)}
 }

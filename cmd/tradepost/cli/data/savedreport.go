@@ -8,8 +8,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 func reportRun(c *cli.Env) *cobra.Command {
@@ -49,15 +47,8 @@ saved_report. Its fields have the names of the flags of "tradepost report".`,
 // findReport returns the saved report with the given name or ID.
 func findReport(ctx context.Context, cl *client.Client, name string) (api.SavedReport, error) {
 	reports, err := cl.Reports().List(ctx)
-	var names []string
-	for _, r := range reports {
-		if r.ID == name || crm.FoldText(r.Name) == crm.FoldText(name) {
-			return r, nil
-		}
-		names = append(names, r.Name)
+	if err != nil {
+		return api.SavedReport{}, err
 	}
-	if err == nil {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such saved report" + query.Suggest(name, names)}
-	}
-	return api.SavedReport{}, err
+	return findSaved(reports, "report", name, func(r api.SavedReport) (id, name string) { return r.ID, r.Name })
 }
