@@ -49,7 +49,8 @@ var Catalog = []Group{
 	{"Node health", []Info{
 		{"starting", 0, ExitFailed, "The node has not received its data yet.", "Wait. `tradepost status` shows the progress."},
 		{"drained", 0, ExitFailed, "The node sends its clients to other nodes.", "Run `tradepost node resume` when the maintenance is finished."},
-		{"proxy_down", 0, ExitFailed, "The node is running, but its URL refuses connections.", "Start the reverse proxy."},
+		{"proxy_down", 0, ExitFailed, "The node is running, but its URL refuses connections, hangs or returns server errors.",
+			"Check that the reverse proxy is running and can reach the node."},
 		{"disk_low", 0, ExitFailed, "The node's disk is almost full.", "Free up space or grow the volume."},
 		{"disk_failed", 0, ExitFailed, "The node's data directory is read-only, fails or does not respond.",
 			"Check the disk, the kernel log, the mount options and the directory's owner."},

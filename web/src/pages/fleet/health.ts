@@ -72,7 +72,7 @@ function describeProblem(problem: NodeProblem, n: FleetNode, now: number): Descr
     case "proxy_down":
       return [
         i18n.t("Unreachable"),
-        i18n.t("The server is running, but its address refuses connections. Start its reverse proxy."),
+        i18n.t("The server is running, but its address does not work. Check its reverse proxy."),
       ];
     case "frozen":
       return [
