@@ -222,6 +222,12 @@ func TestSecondCopy_OfARemovedSiteWaitsForItsTerritories(t *testing.T) {
 		}
 		addAgain()
 		wantAdvice()
+		_, err := d.hq.Client.Territories().Add(d.Context(), "andes", "Andes", 0)
+		must(d, err)
+		addAgain("andes")
+		wantAdvice()
+		addAgain("andes", "iberia") // with another default territory
+		wantAdvice()
 		addAgain("iberia")
 		if r, err := d.tryImport(d.disk, time.Now()); err != nil || r.NeedReview != 0 {
 			d.Fatalf("got %+v, %v", r, err)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -111,7 +112,7 @@ func (run *importRun) describeNode(rd *store.Reader) error {
 	if node.Value(crm.NodeStatus).Str() != "removed" {
 		return nil
 	}
-	if err := checkSite(rd, run.report.Site); err != nil {
+	if err := checkSite(rd, node); err != nil {
 		return err
 	}
 	run.report.RemovedAt, run.report.Preview = node.Cell(crm.NodeStatus).Stamp.HLC.Time().UTC(), run.until.IsZero()
@@ -125,23 +126,21 @@ func (run *importRun) describeNode(rd *store.Reader) error {
 	return nil
 }
 
-// checkSite refuses a site that was removed, or added again without territories. The masters would reject its edits,
-// and could not tell the territory of its new records.
-func checkSite(rd *store.Reader, name string) error {
+// checkSite refuses a node whose site was removed, unless it is back with its territories and its default territory.
+// The masters would reject the node's edits, or put its new records in another territory.
+func checkSite(rd *store.Reader, node *crm.Record) error {
+	name := node.Value(crm.NodeSite).Str()
 	site, err := crm.SiteByName(rd, name)
-	if err != nil || site != nil && len(site.Value(crm.SiteTerritories).Set()) > 0 {
+	if err != nil {
 		return err
 	}
-	former, err := formerSite(rd, name)
-	if err != nil || site != nil && former == nil {
+	former, err := formerSite(rd, node)
+	if err != nil || site != nil && covers(site, former) {
 		return err
 	}
 	fix := "tradepost site add " + name
 	if former != nil {
-		fix += " --territories " + strings.Join(former.Value(crm.SiteTerritories).Set(), ",")
-		if home := former.Value(crm.SiteHome).Str(); home != "" {
-			fix += " --default-territory " + home
-		}
+		fix += " --territories " + strings.Join(territoriesOf(former), ",") + " --default-territory " + homeOf(former)
 	}
 	if site != nil {
 		fix = "tradepost site remove " + name + " && " + fix
@@ -150,18 +149,35 @@ func checkSite(rd *store.Reader, name string) error {
 	return &crm.Error{Code: crm.CodeNotFound, Message: fmt.Sprintf(format, name, fix)}
 }
 
-// formerSite returns the last removed site of that name that had territories, or nil.
-func formerSite(rd *store.Reader, name string) (last *crm.Record, _ error) {
+func territoriesOf(site *crm.Record) []string { return site.Value(crm.SiteTerritories).Set() }
+
+func homeOf(site *crm.Record) string {
+	return cmp.Or(site.Value(crm.SiteHome).Str(), cmp.Or(territoriesOf(site)...))
+}
+
+// covers reports whether site has the default territory and all other territories of former, which may be nil.
+func covers(site, former *crm.Record) bool {
+	isMissing := func(code string) bool { return !slices.Contains(territoriesOf(site), code) }
+	return former == nil || homeOf(site) == homeOf(former) && !slices.ContainsFunc(territoriesOf(former), isMissing)
+}
+
+// formerSite returns the removed site that the node belonged to: the first of that name to be removed after the node
+// joined. It returns nil if there is none, or it had no territories.
+func formerSite(rd *store.Reader, node *crm.Record) (first *crm.Record, _ error) {
+	joined := node.Cell(crm.NodeSite)
 	for site, err := range rd.Tombstones(rd.Schema().EntityByID(crm.EntitySite)) {
 		if err != nil {
 			return nil, err
 		}
-		matches := site.Value(crm.SiteName).Str() == name && len(site.Value(crm.SiteTerritories).Set()) > 0
-		if matches && (last == nil || site.Stamp.Rev > last.Stamp.Rev) {
-			last = site
+		matches := site.Value(crm.SiteName).Equal(joined.Value) && site.Stamp.Rev > joined.Stamp.Rev
+		if matches && (first == nil || site.Stamp.Rev < first.Stamp.Rev) {
+			first = site
 		}
 	}
-	return last, nil
+	if first == nil || len(territoriesOf(first)) == 0 {
+		return nil, nil
+	}
+	return first, nil
 }
 
 func (run *importRun) importContent(ctx context.Context, o *opener) error {
