@@ -74,3 +74,18 @@ func (r *Replica) Liveness(ctx context.Context) serving.Liveness {
 	}
 	return serving.Liveness{LastContact: r.lastContacts.All()}
 }
+
+// LocalValue returns what [Replica.SetLocalValue] has stored under name, or nil.
+func (r *Replica) LocalValue(name string) (value []byte, err error) {
+	err = r.files.journal.View(func(j *store.JournalTx) error {
+		stored, err := j.Meta(metaLocalPrefix + name)
+		value = append(value, stored...)
+		return err
+	})
+	return value, err
+}
+
+// SetLocalValue stores a value in the journal, as durably as an edit. It is not replicated. A nil value deletes it.
+func (r *Replica) SetLocalValue(name string, value []byte) error {
+	return r.files.journal.Update(func(j *store.JournalTx) error { return j.SetMeta(metaLocalPrefix+name, value) })
+}

@@ -18,6 +18,7 @@ const (
 	metaReceipts       = "replica/proven"  // JSON: revision of the last purge receipt for each purge.receiptKey
 	metaRetentionMarks = "replica/settled" // when mutations were decided: see retentionMark
 	metaRemoved        = "replica/removed" // present if the cluster has removed this node
+	metaLocalPrefix    = "local/"          // followed by a name: see Replica.SetLocalValue
 )
 
 // A metaTx is a transaction on either file.

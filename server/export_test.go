@@ -106,6 +106,11 @@ func (n *Node) LeaseState() (state auth.LeaseState, remaining time.Duration) {
 	return s.LeaseState, s.remaining
 }
 
+func (n *Node) HasSavedSuspension() bool {
+	s, err := loadSuspension(n.replica)
+	return s != nil || err != nil
+}
+
 func (n *Node) AgeLease(d time.Duration) {
 	n.lease.refresh()
 	n.lease.mu.Lock()

@@ -63,14 +63,13 @@ type lease struct {
 }
 
 type leaseFile struct {
-	Lease           string      `json:"lease"`
-	AgeMillis       int64       `json:"age_ms"`
-	UptimeMillis    int64       `json:"uptime_ms"`
-	CorrectedMillis int64       `json:"corrected_ms"`
-	At              time.Time   `json:"at"`
-	NodeTime        time.Time   `json:"node_time"` // before At if the system clock is ahead
-	Extension       string      `json:"extension,omitempty"`
-	Suspension      *suspension `json:"suspension,omitempty"`
+	Lease           string    `json:"lease"`
+	AgeMillis       int64     `json:"age_ms"`
+	UptimeMillis    int64     `json:"uptime_ms"`
+	CorrectedMillis int64     `json:"corrected_ms"`
+	At              time.Time `json:"at"`
+	NodeTime        time.Time `json:"node_time"` // before At if the system clock is ahead
+	Extension       string    `json:"extension,omitempty"`
 }
 
 func openLease(n *Node) (*lease, error) {
@@ -88,6 +87,11 @@ func openLease(n *Node) (*lease, error) {
 		lastLeaseByMaster: map[crm.NodeID]string{},
 		rejectedLeases:    meter.InitSeries(rejected, auth.CodeLeaseInvalid, auth.CodeLeaseReplayed, auth.CodeLeaseExpired),
 	}
+	pending, err := loadSuspension(n.replica)
+	if err != nil {
+		return nil, err
+	}
+	l.suspension.Store(pending)
 	if err := l.load(); err != nil {
 		return nil, err
 	}
@@ -131,7 +135,6 @@ func (l *lease) load() error {
 		l.clock.Observe(f.NodeTime.Sub(s.Time), 0)
 	}
 	l.savedAt = f.NodeTime
-	l.suspension.Store(f.Suspension)
 	if f.Extension != "" {
 		l.extensionCode = f.Extension
 		if l.timer.Extended, _, err = l.timer.VerifyExtension(l.timer.ID(l.node, f.At), f.Extension); err != nil {
@@ -170,8 +173,7 @@ func (l *lease) refresh() leaseStatus {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	previousNumber, suspended := l.timer.Number, l.suspension.Load()
-	isCaughtUp := suspended != nil && !suspended.appliesAt(l.replica.Status())
-	if isCaughtUp {
+	if suspended != nil && !suspended.appliesAt(l.replica.Status()) {
 		l.suspension.Store(nil)
 	}
 	now, masterTime := l.localAndMasterTime()
@@ -187,7 +189,7 @@ func (l *lease) refresh() leaseStatus {
 		l.signedText, l.extensionCode = update.signedText, ""
 	}
 	isStale := (l.timer.Age-l.savedAge).Abs() >= leaseSaveInterval || l.savedAt.After(l.clock.Now())
-	if l.timer.Number != 0 && (l.timer.Number != previousNumber || isCaughtUp || isStale) {
+	if l.timer.Number != 0 && (l.timer.Number != previousNumber || isStale) {
 		if err := l.save(l.timer, l.extensionCode); err != nil {
 			l.log.Warn("failed to save the lease", "error", err)
 		}
@@ -198,11 +200,11 @@ func (l *lease) refresh() leaseStatus {
 // renewEarly adopts a lease that the feed has yet to deliver, together with the suspension that makes it safe.
 // signedText may be empty.
 func (l *lease) renewEarly(signedText string, s *suspension) error {
+	err := s.save(l.replica) // not under mu, because it waits for the journal
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.suspension.Store(s)
-	var err error
-	if signedText != "" && signedText != l.signedText {
+	if err == nil && signedText != "" && signedText != l.signedText {
 		var signed auth.Lease
 		if signed, err = auth.ReadLease(signedText, l.ca); err == nil {
 			now, masterTime := l.localAndMasterTime()
@@ -294,7 +296,7 @@ func (l *lease) recordRejection(masterID crm.NodeID, reason error) {
 func (l *lease) save(t auth.LeaseTimer, extensionCode string) error {
 	now := l.clock.Now().UTC()
 	b, err := json.Marshal(leaseFile{
-		Lease: l.signedText, At: t.UpdatedAt.UTC().Round(0), Extension: extensionCode, Suspension: l.suspension.Load(),
+		Lease: l.signedText, At: t.UpdatedAt.UTC().Round(0), Extension: extensionCode,
 		AgeMillis: t.Age.Milliseconds(), UptimeMillis: t.Uptime.Milliseconds(), CorrectedMillis: t.Corrected.Milliseconds(),
 		NodeTime: now,
 	})

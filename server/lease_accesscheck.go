@@ -52,6 +52,26 @@ type suspension struct {
 	Revocations []string `json:"revocations,omitempty"` // for masters that are restored before then
 }
 
+// suspensionKey names the suspension in the replica's journal. Unlike the lease, it cannot be rebuilt offline.
+const suspensionKey = "suspension"
+
+// loadSuspension returns the saved suspension, or nil.
+func loadSuspension(r *replica.Replica) (s *suspension, _ error) {
+	encoded, err := r.LocalValue(suspensionKey)
+	if err == nil && encoded != nil {
+		err = json.Unmarshal(encoded, &s)
+	}
+	return s, err
+}
+
+func (s *suspension) save(r *replica.Replica) error {
+	encoded, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	return r.SetLocalValue(suspensionKey, encoded)
+}
+
 // appliesAt reports whether the suspension is in force at a replica. s may be nil.
 func (s *suspension) appliesAt(r replica.Status) bool {
 	return s != nil && (r.SwitchingTimeline || r.Timeline == s.Until.Timeline && r.Cursor < s.Until.Rev)
@@ -69,6 +89,9 @@ func (a accessChecker) Run(ctx context.Context) error {
 			return nil
 		case <-time.After(delay):
 		}
+		if err := a.deleteEndedSuspension(); err != nil {
+			a.node.log().Warn("failed to delete an ended suspension", "error", err)
+		}
 		s := a.node.replica.Status()
 		isLong := s.Cursor > 0 && s.Cursor == previous.Cursor && previous.TargetRev > s.Cursor
 		if previous, delay = s, accessPollInterval; !isLong || s.SwitchingTimeline {
@@ -83,6 +106,15 @@ func (a accessChecker) Run(ctx context.Context) error {
 			a.node.log().Debug("failed to check for revoked access", "address", addr, "error", err)
 		}
 	}
+}
+
+// deleteEndedSuspension runs in the goroutine that saves suspensions, so it cannot delete a new one.
+func (a accessChecker) deleteEndedSuspension() error {
+	saved, err := a.node.replica.LocalValue(suspensionKey)
+	if saved == nil || a.node.lease.suspension.Load() != nil {
+		return err
+	}
+	return a.node.replica.SetLocalValue(suspensionKey, nil)
 }
 
 // check asks the master at addr. A relay is not trusted with this, because it could pass on a lease without the changes.

@@ -280,15 +280,21 @@ func TestSlowLink_LeaseAndRevocationsPrecedeACatchUp(t *testing.T) {
 		setLease(2)
 		l.await("lease", 3*time.Minute, func() bool { return ship.LeaseTerm() == 2*time.Hour })
 
-		ship.Stop()
-		ship = l.start(l.settings, l.env)
 		hasAccess := func(name string) bool { return ship.App().CheckAccess(ctx, name+"@example.com") == nil }
-		for name := range ids {
-			if got := hasAccess(name); got != (name == "renamed") {
-				t.Errorf("the %s user has access: %t", name, got)
+		leaseFile := l.settings.DataPath("lease.json")
+		intact, err := os.ReadFile(leaseFile)
+		must(t, err)
+		for _, content := range [][]byte{intact[:len(intact)/2], intact} {
+			ship.Stop()
+			must(t, os.WriteFile(leaseFile, content, 0o600))
+			ship = l.start(l.settings, l.env)
+			for name := range ids {
+				if got := hasAccess(name); got != (name == "renamed") {
+					t.Errorf("with %d of %d bytes of lease.json, the %s user has access: %t", len(content), len(intact), name, got)
+				}
 			}
 		}
-		_, err := l.hq.Client.Records().Create(ctx, "permission", api.Fields{"role": "intern", "entity": "account", "read": "own"}, 0)
+		_, err = l.hq.Client.Records().Create(ctx, "permission", api.Fields{"role": "intern", "entity": "account", "read": "own"}, 0)
 		must(t, err)
 		setLease(3)
 		previous := ship.LastAccessCheck()
@@ -299,5 +305,6 @@ func TestSlowLink_LeaseAndRevocationsPrecedeACatchUp(t *testing.T) {
 
 		must(t, l.network.SetShape("ship", simnet.Shape{}))
 		l.await("end of the catch-up", 2*time.Minute, func() bool { return hasAccess("reset") && ship.LeaseTerm() == 3*time.Hour })
+		l.await("deletion of the suspension", 6*time.Minute, func() bool { return !ship.HasSavedSuspension() })
 	})
 }

@@ -42,6 +42,7 @@ var (
 		"file/keyring":            "internal/fieldcrypt.ringJSON",
 		"file/clock":              "internal/nodeclock.State",
 		"file/lease":              "server.leaseFile",
+		"file/suspension":         "server.suspension",
 		"file/move":               "server/host/transfer.marker",
 		"file/node":               "server/datadir.Identity",
 		"file/office-plan":        "app/fleet/officeplan.Plan",
