@@ -25,6 +25,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/test/s3test"
 )
 
@@ -185,7 +186,7 @@ func TestDirectory_AShareThatHangs(t *testing.T) {
 	must(t, syscall.Mkfifo(pipe, 0o600))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := (&Target{objects: directory(dir)}).getJSON(ctx, "stuck", new(backupset.Manifest)); !errors.Is(err, context.Canceled) {
+	if _, err := (&Target{objects: directory{dir, dirowner.Unchanged}}).getJSON(ctx, "stuck", new(backupset.Manifest)); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 	writer, err := os.OpenFile(pipe, os.O_WRONLY, 0)

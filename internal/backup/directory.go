@@ -9,11 +9,15 @@ import (
 	"path/filepath"
 
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 )
 
 // A directory stores objects as files. It is never created here: if a network share is not mounted,
 // backups must fail instead of going to the master's own disk.
-type directory string
+type directory struct {
+	path   string
+	rights dirowner.Rights
+}
 
 // runOrAbandon returns the result of do, or abandons it when ctx ends. A system call on an unreachable
 // network share blocks until the server returns, which would prevent the master from stopping or
@@ -29,14 +33,18 @@ func runOrAbandon(ctx context.Context, do func() error) error {
 	}
 }
 
+func (d directory) run(ctx context.Context, do func() error) error {
+	return runOrAbandon(ctx, func() error { return d.rights(do) })
+}
+
 func (d directory) Put(ctx context.Context, name string, r io.Reader, _ int64) error {
-	return runOrAbandon(ctx, func() error { return d.write(name, r) })
+	return d.run(ctx, func() error { return d.write(name, r) })
 }
 
 func (d directory) write(name string, r io.Reader) error {
-	dir := filepath.Join(string(d), filepath.Dir(name))
+	dir := filepath.Join(d.path, filepath.Dir(name))
 	if filepath.Dir(name) != "." && os.Mkdir(dir, 0o777) == nil { // creating the file reports a failure
-		if err := atomicfile.SyncDir(string(d)); err != nil {
+		if err := atomicfile.SyncDir(d.path); err != nil {
 			return err
 		}
 	}
@@ -49,7 +57,7 @@ func (d directory) write(name string, r io.Reader) error {
 	// error is ignored because a share without file modes rejects the call and does not need it.
 	_ = f.Chmod(0o644)
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), filepath.Join(string(d), name))
+		err = os.Rename(f.Name(), filepath.Join(d.path, name))
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
@@ -64,7 +72,8 @@ func (d directory) Get(ctx context.Context, name string) (io.ReadCloser, error) 
 }
 
 func (d directory) read(name string, w io.Writer) error {
-	f, err := os.Open(filepath.Join(string(d), name))
+	// Whoever writes to the target must not lead root out of it with a link.
+	f, err := dirowner.With(d.rights, func() (*os.File, error) { return os.OpenInRoot(d.path, name) })
 	if err != nil {
 		return err
 	}
@@ -75,8 +84,8 @@ func (d directory) read(name string, w io.Writer) error {
 
 func (d directory) List(ctx context.Context, dir string) (names []string, err error) {
 	var entries []fs.DirEntry
-	path := filepath.Join(string(d), dir)
-	if err := runOrAbandon(ctx, func() (err error) { entries, err = os.ReadDir(path); return err }); err != nil {
+	path := filepath.Join(d.path, dir)
+	if err := d.run(ctx, func() (err error) { entries, err = os.ReadDir(path); return err }); err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
@@ -86,7 +95,7 @@ func (d directory) List(ctx context.Context, dir string) (names []string, err er
 }
 
 func (d directory) Remove(ctx context.Context, name string) error {
-	if err := runOrAbandon(ctx, func() error { return os.Remove(filepath.Join(string(d), name)) }); !errors.Is(err, fs.ErrNotExist) {
+	if err := d.run(ctx, func() error { return os.Remove(filepath.Join(d.path, name)) }); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 )
 
 // Settings configure a master's backup target, recipients and schedule.
@@ -39,7 +40,7 @@ func (s Settings) Validate() error {
 	case s.Keep.Last < 1 || min(s.Keep.Daily, s.Keep.Weekly, s.Keep.Monthly) < 0:
 		return errors.New("keep: last must be at least 1, and no count may be negative")
 	}
-	if _, err := openTarget(s, nil); err != nil {
+	if _, err := openTarget(dirowner.Unchanged, s, nil); err != nil {
 		return fmt.Errorf("target: %w", err)
 	}
 	_, err := parseRecipients(s.Recipients)

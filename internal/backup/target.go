@@ -22,6 +22,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/internal/s3"
 )
 
@@ -44,21 +45,26 @@ type Target struct {
 // Open returns the configured target without accessing it. The target connects to a private address only
 // if a prefix in allowed contains it. Errors have code invalid.
 func Open(s Settings, allowed []netip.Prefix) (*Target, error) {
-	t, err := openTarget(s, allowed)
+	return OpenAs(dirowner.Unchanged, s, allowed)
+}
+
+// OpenAs is [Open] with the rights with which the directory, or the credentials file of a bucket, is used.
+func OpenAs(rights dirowner.Rights, s Settings, allowed []netip.Prefix) (*Target, error) {
+	t, err := openTarget(rights, s, allowed)
 	if err != nil {
 		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "open backup target", Message: err.Error()}
 	}
 	return t, nil
 }
 
-func openTarget(s Settings, allowed []netip.Prefix) (*Target, error) {
+func openTarget(rights dirowner.Rights, s Settings, allowed []netip.Prefix) (*Target, error) {
 	switch {
 	case filepath.IsAbs(s.Target):
-		return &Target{filepath.Clean(s.Target), directory(s.Target)}, nil
+		return &Target{filepath.Clean(s.Target), directory{s.Target, rights}}, nil
 	case !strings.HasPrefix(s.Target, "s3:"):
 		return nil, errors.New("must be an absolute path or s3://bucket/prefix")
 	}
-	bucket, err := s3.Open(s.Target, s.CredentialsFile, allowed)
+	bucket, err := s3.OpenAs(rights, s.Target, s.CredentialsFile, allowed)
 	return &Target{bucket.String(), bucket}, err
 }
 

@@ -56,3 +56,21 @@ func TestExec_KeepsOnlyLowPorts(t *testing.T) {
 		}
 	}
 }
+
+func TestRights_AreNotRegainedByAProgram(t *testing.T) {
+	dir := hostileDir(t)
+	readSecret := func() error { _, err := os.ReadFile(dir + "/web/secret"); return err }
+	for name, rights := range map[string]Rights{"Owner": Owner(dir), "Do": func(fn func() error) error { return Do(dir, fn) }} {
+		out, err := With(rights, func() ([]byte, error) {
+			if asAdmin, after := Admin(readSecret), readSecret(); asAdmin != nil || !errors.Is(after, fs.ErrPermission) {
+				t.Errorf("%s: read as the admin: %v, and afterward: %v", name, asAdmin, after)
+			}
+			return exec.Command("/bin/cat", "/proc/self/status").Output()
+		})
+		for _, want := range []string{"Uid:\t4242\t4242\t4242", "Gid:\t4242\t4242\t4242", "CapPrm:\t0000000000000000"} {
+			if !strings.Contains(string(out), want) {
+				t.Errorf("%s: no %q in %s: %v", name, want, out, err)
+			}
+		}
+	}
+}

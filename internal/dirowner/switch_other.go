@@ -2,11 +2,7 @@
 
 package dirowner
 
-import (
-	"net"
-
-	"github.com/tradepost-crm/tradepost/internal/platform"
-)
+import "github.com/tradepost-crm/tradepost/internal/platform"
 
 // Do permanently becomes the owner of dir, because there is no service to start afterward, and calls fn.
 func Do(dir string, fn func() error) error {
@@ -16,8 +12,11 @@ func Do(dir string, fn func() error) error {
 	return fn()
 }
 
-// Listen opens a TCP port.
-func Listen(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
+// Owner returns rights that call [Do], because a thread has no rights of its own on this system.
+func Owner(dir string) Rights { return func(fn func() error) error { return Do(dir, fn) } }
+
+// Admin calls fn. It cannot undo [Do] on this system.
+func Admin(fn func() error) error { return fn() }
 
 // Exec permanently becomes the owner of dir, which needs no new program on this system.
 func Exec(dir string, _ func() error) error {

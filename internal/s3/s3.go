@@ -19,6 +19,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/internal/flow"
 )
@@ -53,6 +54,21 @@ type Bucket struct {
 // format of ~/.aws/credentials; if it is "", the AWS_ environment variables are used. The bucket connects to a private
 // address only if a prefix in allowed contains it. Errors never quote the URL, which may contain secrets.
 func Open(location, credentialsFile string, allowed []netip.Prefix) (Bucket, error) {
+	return OpenAs(dirowner.Unchanged, location, credentialsFile, allowed)
+}
+
+// fileCredentials reads a credentials file, and runs its credential_process, with the given rights.
+type fileCredentials struct {
+	credentials.Provider
+	rights dirowner.Rights
+}
+
+func (f fileCredentials) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
+	return dirowner.With(f.rights, func() (credentials.Value, error) { return f.Provider.RetrieveWithCredContext(c) })
+}
+
+// OpenAs is [Open] with the rights with which credentialsFile is used.
+func OpenAs(rights dirowner.Rights, location, credentialsFile string, allowed []netip.Prefix) (Bucket, error) {
 	u, err := url.Parse(location)
 	if err != nil || u.Scheme != "s3" || u.Host == "" || u.User != nil {
 		return Bucket{}, errors.New("must be s3://bucket/prefix, without credentials")
@@ -70,7 +86,7 @@ func Open(location, credentialsFile string, allowed []netip.Prefix) (Bucket, err
 	}
 	keys := credentials.NewEnvAWS()
 	if credentialsFile != "" {
-		keys = credentials.NewFileAWSCredentials(credentialsFile, "")
+		keys = credentials.New(fileCredentials{&credentials.FileAWSCredentials{Filename: credentialsFile}, rights})
 	}
 	transport := egress.Transport(allowed)
 	transport.DisableCompression = true

@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/fleet/health"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/internal/tunnel"
@@ -97,7 +98,11 @@ func (m Machine) Check(ctx context.Context) []Finding {
 	out = append(out, m.checkPorts(ctx)...)
 	out = append(out, m.checkLinks(ctx)...)
 	for _, name := range m.Certificates {
-		out = append(out, CheckCertificate(name, m.Now))
+		f, err := dirowner.With(dirowner.Owner(m.Dir), func() (Finding, error) { return CheckCertificate(name, m.Now), nil })
+		if err != nil {
+			f = Finding{"certificate", Failure, err.Error(), "Run the command as the user that runs the node."}
+		}
+		out = append(out, f)
 	}
 	return out
 }

@@ -22,6 +22,9 @@ import (
 // created the directory.
 func newTransport(c *Env, t target, local config.Settings) (_ http.RoundTripper, err error) {
 	readLocal := func(path string) ([]byte, error) { return dirowner.ReadFile(local.Dir, path) }
+	readAsOwner := func(path string) ([]byte, error) {
+		return dirowner.With(dirowner.Owner(local.Dir), func() ([]byte, error) { return c.ReadFile(path) })
+	}
 	var remote *http.Transport
 	if t.caFile != "" {
 		if remote, err = caTransport(c.ReadFile, t.caFile); err != nil {
@@ -41,7 +44,7 @@ func newTransport(c *Env, t target, local config.Settings) (_ http.RoundTripper,
 		selected.DialContext = dialOnly(localAddr(local))
 		if text, err := readLocal(webcert.LocalFile(local.Dir)); err == nil {
 			selected.TLSClientConfig = webcert.LocalTLS(text)
-		} else if own, err := caTransport(readLocal, local.WebCert); err == nil { // the user may not read the data directory
+		} else if own, err := caTransport(readAsOwner, local.WebCert); err == nil { // the user may not read the data directory
 			selected.TLSClientConfig = own.TLSClientConfig
 		}
 	case strings.HasSuffix(nodeurl.Host(t.addr), ".localhost"): // many system resolvers do not know these (RFC 6761)

@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
@@ -152,6 +153,18 @@ func (bf *backupFlags) override(s backup.Settings) backup.Settings {
 	return s
 }
 
+// rights returns the rights of whoever named the target's directory or credentials file: the admin or the settings s.
+func (bf *backupFlags) rights(s config.Settings) dirowner.Rights {
+	flag := bf.credentialsFile
+	if filepath.IsAbs(bf.override(s.Backup).Target) {
+		flag = bf.from
+	}
+	if flag != "" {
+		return dirowner.Admin
+	}
+	return dirowner.Owner(s.Dir)
+}
+
 // checkTargetSource fails if neither the flags nor the local settings s name a target. A remote master's target is
 // never used, because its path and credentials apply only at that machine.
 func checkTargetSource(ctx context.Context, c *cli.Env, bf *backupFlags, s config.Settings) error {
@@ -184,7 +197,7 @@ func openBackupTarget(ctx context.Context, c *cli.Env, bf *backupFlags) (t *back
 	if err := checkTargetSource(ctx, c, bf, s); err != nil {
 		return nil, inv, err
 	}
-	if t, err = backup.Open(bf.override(s.Backup), allNetworks); err != nil {
+	if t, err = backup.OpenAs(bf.rights(s), bf.override(s.Backup), allNetworks); err != nil {
 		return nil, inv, err
 	}
 	ctx, cancel := cli.WithTimeout(ctx, c)
@@ -211,7 +224,9 @@ func withUnpackedBackup(
 	if bf.identityFile == "" {
 		return cli.UsageError("--recovery-key", "pass a file that contains the recovery key from the setup, or - to read it from standard input")
 	}
-	decryptionKeys, err := cli.ReadInput(c, bf.identityFile, maxIdentityFileBytes)
+	decryptionKeys, err := dirowner.With(dirowner.Admin, func() ([]byte, error) {
+		return cli.ReadInput(c, bf.identityFile, maxIdentityFileBytes)
+	})
 	if err != nil {
 		return err
 	}
@@ -444,17 +459,14 @@ A FILE from "tradepost backup run" needs no recovery key, but a master's --dir.
 			s.Backup = bf.override(s.Backup)
 		}
 		if bf.from == "" && !*keysOnly && namesFile(args) {
-			restore := func(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
-				return recovery.Restore(ctx, s, args[0], env)
-			}
-			return confirmAndRestore(c, cmd, &rf, s, args[0], restore, nil)
+			return asDirOwner(s, func() error { return restoreFile(c, cmd, &rf, s, args[0]) })
 		}
 		bf.config, bf.dir, bf.scratchDir = rf.config, s.Dir, s.Dir
 		t, m, err := findBackup(cmd.Context(), c, &bf, args)
 		if err != nil {
 			return err
 		}
-		return withUnpackedBackup(cmd.Context(), c, &bf, t, m, func(u *recovery.UnpackedBackup) error {
+		restore := func(u *recovery.UnpackedBackup) error {
 			if *keysOnly {
 				if err := u.RestoreKeys(s.Dir); err != nil {
 					return err
@@ -475,7 +487,8 @@ A FILE from "tradepost backup run" needs no recovery key, but a master's --dir.
 				return err
 			}
 			return restoreSnapshot(c, cmd, &rf, s, u.Restore)
-		})
+		}
+		return asDirOwner(s, func() error { return withUnpackedBackup(cmd.Context(), c, &bf, t, m, restore) })
 	}
 	return cmd
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/cluster"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/monitor"
@@ -27,7 +28,7 @@ const checksFailedMessage = "node checks failed"
 // preflightMachine returns the input of the preflight checks for a node with settings s. The node need not
 // exist yet.
 func preflightMachine(c *cli.Env, s config.Settings) preflight.Machine {
-	id, err := datadir.ReadIdentity(s.Dir)
+	id, err := readIdentity(s.Dir)
 	m := preflight.Machine{Dir: s.Dir, Masters: s.Masters, Now: c.Now(), Dial: id.Dialer(s, config.Env{}.WithDefaults().Dial).Dial}
 	if err == nil {
 		m.Peers = slices.DeleteFunc(id.Upstreams(s), func(a string) bool { return id.Role == auth.RoleMaster && a == s.Advertised().Sync })
@@ -37,6 +38,10 @@ func preflightMachine(c *cli.Env, s config.Settings) preflight.Machine {
 		m.Certificates = append(m.Certificates, s.WebCert)
 	}
 	return m
+}
+
+func readIdentity(dir string) (datadir.Identity, error) {
+	return dirowner.With(dirowner.Owner(dir), func() (datadir.Identity, error) { return datadir.ReadIdentity(dir) })
 }
 
 // listenAddresses returns the TCP and UDP addresses that a node listens on.
@@ -88,7 +93,7 @@ The exit code is 1 if a check fails.`,
 			_, hasAddr := c.LookupEnv("TRADEPOST_ADDR")
 			finding := noStatusFinding(s, err, hasAddr || cmd.Flags().Changed("addr"))
 			if finding.Severity == preflight.Good || errors.Is(err, syscall.ECONNREFUSED) {
-				id, _ := datadir.ReadIdentity(s.Dir) // without a node, check the ports of a master
+				id, _ := readIdentity(s.Dir) // without a node, check the ports of a master
 				m.Listen, m.ListenUDP = listenAddresses(s, id.Role != auth.RoleReplica)
 			}
 			findings = append(findings, finding)
@@ -97,7 +102,8 @@ The exit code is 1 if a check fails.`,
 		if url := s.ReverseProxyURL(); url != "" && !isReported {
 			findings = append(findings, proxyFinding(cmd.Context(), url))
 		}
-		findings = slices.Concat([]preflight.Finding{settingsFinding(cmp.Or(invalid, s.CheckStart()))}, m.Check(cmd.Context()), findings)
+		invalid = cmp.Or(invalid, dirowner.Owner(s.Dir)(s.CheckStart))
+		findings = slices.Concat([]preflight.Finding{settingsFinding(invalid)}, m.Check(cmd.Context()), findings)
 		return cluster.ReportFindings(c, findings, detailed, checksFailedMessage)
 	}
 	return cmd

@@ -2,14 +2,19 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -54,6 +59,44 @@ func (rf *restoreFlags) register(cmd *cobra.Command) {
 
 // A restoreFunc restores one snapshot or backup.
 type restoreFunc func(context.Context, config.Settings, config.Env) (datadir.Restored, error)
+
+// restoreFile restores a local file. If only the admin can read it, the directory's owner gets a temporary copy.
+func restoreFile(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, file string) error {
+	if f, err := os.Open(file); err == nil {
+		f.Close()
+	} else if errors.Is(err, fs.ErrPermission) {
+		dir, err := os.MkdirTemp(s.Dir, recovery.UnpackPattern)
+		if err != nil {
+			return cli.LocalError("restore into", s.Dir, err)
+		}
+		defer os.RemoveAll(dir)
+		copied := filepath.Join(dir, filepath.Base(file))
+		if err := copyAdminFile(file, copied); err != nil {
+			return cli.LocalError("copy", file, err)
+		}
+		file = copied
+	}
+	restore := func(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
+		return recovery.Restore(ctx, s, file, env)
+	}
+	return confirmAndRestore(c, cmd, rf, s, file, restore, nil)
+}
+
+// copyAdminFile refuses a link out of the directory of from, because the service's user may be able to write there.
+func copyAdminFile(from, to string) error {
+	open := func() (*os.File, error) { return os.OpenInRoot(filepath.Dir(from), filepath.Base(from)) }
+	in, err := dirowner.With(dirowner.Admin, open)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, in)
+	return errors.Join(err, out.Close())
+}
 
 func confirmAndRestore(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string, restore restoreFunc, keys *fieldcrypt.Ring) error {
 	if err := checkAndConfirmRestore(cmd.Context(), c, rf, s, snapshot, keys, s.Dir); err != nil {
@@ -139,16 +182,18 @@ the old masters in the meantime are lost. See docs/operations/backup.md.`,
 		if err != nil {
 			return err
 		}
-		if !ignoreRunningMasters {
-			if err := recovery.CheckNoLiveMasters(cmd.Context(), s, "", config.Env{Now: c.Now}); err != nil {
+		return asDirOwner(s, func() error {
+			if !ignoreRunningMasters {
+				if err := recovery.CheckNoLiveMasters(cmd.Context(), s, "", config.Env{Now: c.Now}); err != nil {
+					return err
+				}
+			}
+			result, err := recovery.Promote(cmd.Context(), s, config.Env{Now: c.Now})
+			if err != nil {
 				return err
 			}
-		}
-		result, err := recovery.Promote(cmd.Context(), s, config.Env{Now: c.Now})
-		if err != nil {
-			return err
-		}
-		return finishRestore(c, s, result)
+			return finishRestore(c, s, result)
+		})
 	}
 	return cmd
 }
