@@ -127,6 +127,16 @@ func (p *Plan) isCloud(site, city string) bool {
 	return p.office(city).Name == "" || strings.HasSuffix(site, "-cloud")
 }
 
+// costOf returns the monthly cost of an existing node.
+func (p *Plan) costOf(n planfile.Node) float64 {
+	for _, o := range p.Offices {
+		if o.City == n.City && o.Cloud == p.isCloud(n.Site, n.City) {
+			return o.NodeCost
+		}
+	}
+	return p.Options.NodeCost
+}
+
 // plannedSites returns a site for each planned node, and the nodes of c that match none.
 func (p *Plan) plannedSites(c planfile.Cluster) (sites []planner.Site, free []planfile.Node) {
 	free = slices.Clone(c.Nodes)
@@ -178,11 +188,12 @@ func (p *Plan) sites(c planfile.Cluster, onlineOnly []string) (sites []planner.S
 		if _, _, err := atlas.Find(n.City, ""); err != nil {
 			return nil, nil, fmt.Errorf("cannot tell where master %d is: run `tradepost site update %s --city CITY` (%w)", n.Node, n.Site, err)
 		}
-		s := planner.Site{Name: fmt.Sprintf("%s (node %d)", n.City, n.Node), City: n.City, Node: n.Node, Master: "never"}
+		s := planner.Site{Name: fmt.Sprintf("%s (node %d)", n.City, n.Node), City: n.City, Node: n.Node,
+			Rent: p.costOf(n), Master: "never"}
 		if !stays {
 			s.Never = []string{"*"}
 		} else {
-			s.Must, s.Rent = []string{"*"}, p.Options.NodeCost
+			s.Must = []string{"*"}
 		}
 		sites = append(sites, s)
 	}

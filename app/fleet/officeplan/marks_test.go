@@ -134,3 +134,25 @@ func TestBind_OfficesWithoutANode(t *testing.T) {
 		t.Errorf("got %q, want %s", m.Notes, want)
 	}
 }
+
+func TestBind_CostIncludesUnplannedNodes(t *testing.T) {
+	o := Defaults()
+	o.Nodes = 1
+	p := mustPlan(t, "city,people,cost\nLondon,70,500\nLeeds,1,70\n", o)
+	for _, tc := range []struct {
+		master, remove string
+		before, after  float64
+	}{
+		{"London", "leeds", 570, 500},
+		{"London", "", 570, 570},
+		{"Oslo", "leeds", 170, 500},
+	} {
+		bound, err := p.Bind(t.Context(), clusterOf(tc.master, "Leeds"), []string{tc.remove}, time.Time{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c := bound.Cost; *c.Before != tc.before || c.After != tc.after {
+			t.Errorf("%+v: got %s", tc, c.Text("%.0f"))
+		}
+	}
+}

@@ -70,6 +70,7 @@ type Office struct {
 	Lat       float64 `json:"lat"`
 	Lon       float64 `json:"lon"`
 	People    int     `json:"people"`
+	NodeCost  float64 `json:"node_cost"` // per month, whether or not it gets a node
 	ServedBy  string  `json:"served_by"` // the name of the office with the node; "" for a cloud region
 	Millis    float64 `json:"rtt_ms"`
 	Estimated bool    `json:"estimated"` // Millis was not measured
@@ -282,7 +283,7 @@ func (m *model) point(s *placement.Plan) Point {
 func (m *model) offices(s *placement.Plan) (out []Office) {
 	for i, o := range m.list.offices {
 		office := Office{Name: o.name(), City: o.city.Label(), Country: o.city.Country, Lat: o.city.Lat, Lon: o.city.Lon,
-			People: o.people, Marks: o.Marks}
+			People: o.people, NodeCost: m.candidates[i].Cost, Marks: o.Marks}
 		if j := s.Served[i][0]; j >= 0 {
 			if s.HasAnyRole(i) { // a cloud region in the same city is equally near
 				j = i
