@@ -55,12 +55,15 @@ func TestOfficePlan_BadInputWritesNothing(t *testing.T) {
 		}},
 		{good, "--nodes=6", []string{"cannot place 6 nodes"}},
 		{good, "--budget=400", []string{"choose one with --nodes"}},
+		{good, "--currency=CLP --node-cost=60000", []string{"the default costs are in EUR"}},
+		{good, "--currency=CLP --hourly-cost=20000", []string{"the default costs are in EUR"}},
+		{good, "--currency=CLP --node-cost=60000 --hourly-cost=20000 --nodes=6", []string{"cannot place 6 nodes"}},
 		{good, "--masters=2", []string{"must be 1, 3, 5 or 7"}},
 		{good, "--hourly-cost=NaN", []string{"must be greater than 0"}},
 		{good, "--rtt=cluster", []string{"applies only to a placement spec"}},
 	} {
 		list, plan := writeOfficeList(t, tc.text)
-		r := tradepost(t, nil, "", "plan", list, "--save", plan, tc.flag)
+		r := tradepost(t, nil, "", append([]string{"plan", list, "--save", plan}, strings.Fields(tc.flag)...)...)
 		files, err := os.ReadDir(filepath.Dir(list))
 		must(t, err)
 		unreported := func(s string) bool { return !strings.Contains(r.stderr, s) }

@@ -43,7 +43,7 @@ var (
 
 func (o *officeFlags) register(f *pflag.FlagSet) {
 	d := officeplan.Defaults()
-	f.StringVar(&o.Currency, "currency", d.Currency, "office list: currency of all costs")
+	f.StringVar(&o.Currency, "currency", d.Currency, "office list: currency of all costs; any but EUR needs --node-cost and --hourly-cost")
 	f.Float64Var(&o.NodeCost, "node-cost", d.NodeCost, "office list: monthly cost of a node where the list gives none")
 	f.Float64Var(&o.HourlyCost, "hourly-cost", d.HourlyCost, "office list: cost of an hour that a person spends waiting")
 	f.IntVar(&o.Requests, "requests", d.Requests, "office list: round trips that a person waits for on a working day")
@@ -52,10 +52,14 @@ func (o *officeFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&o.report, "report", "", `office list: file for the HTML report, or "none" (default: NAME-plan.html for NAME.csv)`)
 }
 
-func (o *officeFlags) validate() error {
+func (o *officeFlags) validate(f *pflag.FlagSet) error {
+	defaultCurrency := officeplan.Defaults().Currency
 	switch {
 	case !currencyCode.MatchString(o.Currency):
 		return cli.UsageError("--currency", "invalid value %q: must be a code such as EUR or USD", o.Currency)
+	case o.Currency != defaultCurrency && (!f.Changed("node-cost") || !f.Changed("hourly-cost")):
+		return cli.UsageError("--currency", "the default costs are in %s: pass both --node-cost and --hourly-cost in %s",
+			defaultCurrency, o.Currency)
 	case !(o.NodeCost >= 0) || math.IsInf(o.NodeCost, 1):
 		return cli.UsageError("--node-cost", "invalid value %v: must be 0 or greater", o.NodeCost)
 	case !(o.HourlyCost > 0) || math.IsInf(o.HourlyCost, 1):
@@ -78,9 +82,6 @@ func rejectFlags(cmd *cobra.Command, names []string, kind string) error {
 
 // planOffices plans from the named list of offices, and saves the plan to the file named to, if any.
 func planOffices(ctx context.Context, c *cli.Env, name, to string, flags officeFlags, p planFlags) error {
-	if err := flags.validate(); err != nil {
-		return err
-	}
 	list, err := readOfficeList(c, name, flags.Currency)
 	if err != nil {
 		return err

@@ -79,6 +79,9 @@ If FILE is a .json file that --save wrote, the command prints that plan again.`,
 			if err := rejectFlags(cmd, specFlagNames, "a placement spec in YAML"); err != nil {
 				return err
 			}
+			if err := offices.validate(cmd.Flags()); err != nil {
+				return err
+			}
 			return planOffices(cmd.Context(), c, args[0], to, offices, p)
 		}
 		if err := rejectFlags(cmd, officeFlagNames, "a list of offices in a .csv file"); err != nil {
