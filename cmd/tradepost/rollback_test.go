@@ -54,7 +54,9 @@ func TestPlanRollback_OnlyThePreviewedRollout(t *testing.T) {
 	startRollout("first.json")
 
 	stderr := &triggerWriter{text: "Rollback of rollout 1", fn: func() {
-		mustRun(t, d, "plan", "abort", "--yes")
+		for _, out := range []string{mustRun(t, d, "plan", "abort", "--yes"), mustRun(t, d, "plan", "status")} {
+			wantContains(t, out, "Rollout 1 is aborted", "Tokyo has no node", "`tradepost plan rollback`")
+		}
 		startRollout("second.json")
 	}}
 	r := runWithProcess(t, d, func(p *cli.Process) { p.Stderr = stderr }, "", "plan", "rollback", "--yes", "--detach")

@@ -235,6 +235,12 @@ func TestNext_ARollbackDoesNotWaitForANodeThatStaysDrained(t *testing.T) {
 	if result := s.evaluateNextStep(s.Health, 0); result.unsafe {
 		t.Errorf("the rollback paused: %s", result.reason)
 	}
+	s.fleet.Nodes[3].Services[discovery.Application] = discovery.Service{State: discovery.ShiftingOut, Shifted: 100}
+	for _, want := range []string{"is leaving: 100% of its application clients", "is arriving: it gets 0% of its platform clients"} {
+		if drift := strings.Join(s.Drift(), "; "); !strings.Contains(drift, s.fleet.Nodes[3].Site+" "+want) {
+			t.Errorf("got the drift %q, want %q", drift, want)
+		}
+	}
 }
 
 func TestCheckConsent_AcceptsSitesAndCities(t *testing.T) {

@@ -26,8 +26,22 @@ func (s *State) Drift() []string {
 		}
 	}
 	out := append([]string{}, current.Differences(m.To)...)
-	for _, role := range current.Shifting {
-		out = append(out, fmt.Sprintf("the traffic shift for %s is incomplete", role))
+	for _, n := range s.fleet.Nodes {
+		out = append(out, incompleteShifts(n)...)
+	}
+	return out
+}
+
+// incompleteShifts describes each role of a node whose traffic shift has not finished.
+func incompleteShifts(n discovery.Node) (out []string) {
+	for _, role := range discovery.Roles {
+		if service := n.Services[role]; service.State == discovery.ShiftingOut {
+			out = append(out, fmt.Sprintf("node %d at %s is leaving: %d%% of its %s clients are sent to other nodes",
+				n.Node, n.Site, service.Shifted, role))
+		} else if service.State == discovery.ShiftingIn {
+			out = append(out, fmt.Sprintf("node %d at %s is arriving: it gets %d%% of its %s clients",
+				n.Node, n.Site, service.Shifted, role))
+		}
 	}
 	return out
 }

@@ -218,11 +218,12 @@ still run "tradepost plan rollback".`,
 			if err := api.Placement().Abort(cmd.Context()); err != nil {
 				return err
 			}
-			p, err := api.Placement().Status(cmd.Context(), crm.Consistency{})
+			r, err := api.Placement().Verify(cmd.Context())
 			if err != nil {
+				c.Note("The rollout was aborted. Run `tradepost plan status` to see what it left unfinished.")
 				return err
 			}
-			return printRolloutProgress(c, p.RolloutProgress)
+			return c.Print(cli.NewDetail(r), func(w io.Writer) { showDrift(w, r) })
 		},
 	}
 }

@@ -87,7 +87,7 @@ func showVerifyReport(w io.Writer, r api.RolloutReport, kept []string, now time.
 	}
 	g.Render(w)
 	fmt.Fprintln(w)
-	showRolloutProgress(w, r.RolloutProgress)
+	showDrift(w, r)
 	if len(r.Drift) == 0 {
 		except := ""
 		if len(kept) > 0 {
@@ -95,11 +95,20 @@ func showVerifyReport(w io.Writer, r api.RolloutReport, kept []string, now time.
 		}
 		fmt.Fprintf(w, "The cluster matches the plan of rollout %d%s.\n", r.Serial, except)
 	}
+	if slices.ContainsFunc(r.Routes, func(route api.RolloutRoute) bool { return route.Finding == api.Unmeasured }) {
+		fmt.Fprintln(w, "A location is measured when its users open the app, or when you run `tradepost wan probe --from-here` there.")
+	}
+}
+
+// showDrift prints a rollout's progress, how the cluster differs from its plan, and what to do after an abort.
+func showDrift(w io.Writer, r api.RolloutReport) {
+	showRolloutProgress(w, r.RolloutProgress)
 	for _, drift := range r.Drift {
 		fmt.Fprintf(w, "Drift: %s.\n", cli.Sanitize(drift))
 	}
-	if slices.ContainsFunc(r.Routes, func(route api.RolloutRoute) bool { return route.Finding == api.Unmeasured }) {
-		fmt.Fprintln(w, "A location is measured when its users open the app, or when you run `tradepost wan probe --from-here` there.")
+	if r.State == api.RolloutAborted {
+		fmt.Fprintln(w, "Aborting does not undo any step. To restore the previous placement, run `tradepost plan rollback`. "+
+			"To continue from here, plan and apply again.")
 	}
 }
 
