@@ -150,11 +150,11 @@ func runningFindings(ctx context.Context, c *cli.Env, s config.Settings, m *pref
 	if err := cl.Diagnostics().Status(ctx, &status); err != nil {
 		return nil, err
 	}
-	findings := cluster.StatusFindings(status, c.Now())
 	if status.Role == api.RoleHost {
 		orgs, err := cl.Orgs().List(ctx)
-		return append(findings, cluster.OrgFindings(orgs, c.Now())...), err
+		return cluster.HostFindings(status, orgs, c.Now()), err
 	}
+	findings := cluster.StatusFindings(status, c.Now())
 	nodes, err := cl.Nodes().List(ctx)
 	if err == nil {
 		m.Masters, m.Peers = nil, nil

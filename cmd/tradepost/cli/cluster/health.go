@@ -182,15 +182,30 @@ func OrgNote(o api.Org) string {
 	return cmp.Or(o.Reason, strings.Join(o.Problems, "; "))
 }
 
-// OrgFindings warns about the problems and missing backups of a host's organizations.
-func OrgFindings(orgs []api.Org, now time.Time) (out []preflight.Finding) {
+// HostFindings returns the health of a host, followed by the findings for the given organizations.
+func HostFindings(s api.Status, orgs []api.Org, now time.Time) []preflight.Finding {
+	findings := StatusFindings(s, now)
+	if failed := len(failedOrgs(orgs)); failed > 0 && s.Health == api.Healthy {
+		findings[0].Severity = preflight.Warning
+		findings[0].Detail = fmt.Sprintf("host at %s has %s", s.Site, cli.FormatCount(failed, "failed organization"))
+	}
+	return append(findings, orgFindings(orgs, now)...)
+}
+
+func failedOrgs(orgs []api.Org) []api.Org {
+	return slices.DeleteFunc(slices.Clone(orgs), func(o api.Org) bool { return o.State != api.OrgFailed })
+}
+
+// orgFindings warns about the problems and missing backups of a host's organizations.
+func orgFindings(orgs []api.Org, now time.Time) (out []preflight.Finding) {
 	var overdue []string
 	for _, o := range orgs {
 		if note := OrgNote(o); note != "" && o.State != api.OrgMoved {
 			out = append(out, preflight.Finding{Check: "organization " + o.Name, Severity: preflight.Warning,
 				Detail: fmt.Sprintf("%s; %s", o.State, note), Remedy: "See docs/operations/runbooks.md#runbooks-hosts."})
 		}
-		if o.State == api.OrgActive && !o.Usage.BackedUp && now.Sub(o.Usage.BackupAt) > overdueBackupAge {
+		isNew := now.Sub(o.CreatedAt) <= overdueBackupAge
+		if o.State == api.OrgActive && !isNew && !o.Usage.BackedUp && now.Sub(o.Usage.BackupAt) > overdueBackupAge {
 			overdue = append(overdue, o.Name)
 		}
 	}

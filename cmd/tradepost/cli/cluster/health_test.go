@@ -29,7 +29,8 @@ func severityOf(findings []preflight.Finding, check string) preflight.Severity {
 
 func TestOrgFindings(t *testing.T) {
 	var got []string
-	for _, f := range OrgFindings([]api.Org{
+	for _, f := range orgFindings([]api.Org{
+		{Name: "new", State: api.OrgActive, CreatedAt: time.Unix(1800000000-5, 0)},
 		{Name: "idle", State: api.OrgActive, Usage: api.OrgUsage{BackedUp: true}},
 		{Name: "unpaid", State: api.OrgSuspended},
 		{Name: "gone", State: api.OrgMoved},
@@ -41,5 +42,13 @@ func TestOrgFindings(t *testing.T) {
 	want := []string{"suspended; quota", "active; branch lisbon: unreachable", "no backup of acme in the last 36 hours"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestHostFindings_FailedOrganization(t *testing.T) {
+	s := api.Status{Role: api.RoleHost, Site: "example.com", Health: api.Healthy}
+	got := HostFindings(s, []api.Org{{Name: "acme", State: api.OrgFailed, Reason: "damaged"}, {State: api.OrgSuspended}}, noon)
+	if got[0].Detail != "host at example.com has 1 failed organization" || severityOf(got, "organization acme") != preflight.Warning {
+		t.Errorf("got %+v", got)
 	}
 }

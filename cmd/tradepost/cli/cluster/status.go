@@ -50,7 +50,11 @@ traffic by day. NODE is a node number, site name or host name.`,
 			return err
 		}
 		if s.Role == api.RoleHost {
-			return ReportFindings(c, StatusFindings(s.Status, c.Now()), detailed, "the host is unavailable")
+			orgs, err := cl.Orgs().List(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return ReportFindings(c, HostFindings(s.Status, failedOrgs(orgs), c.Now()), detailed, "the host is unavailable")
 		}
 		if s.Nodes, err = cl.Nodes().List(cmd.Context()); err != nil { // a node that is not ready must still show its own status
 			s.NodesError = err.Error()
