@@ -50,7 +50,7 @@ func (m *healthMonitor) own() api.Health {
 		r := n.replica.Status()
 		s.Sync, s.Lease, s.Lag = n.syncMonitor.Status(), n.lease.Status(), time.Duration(r.LagSeconds)*time.Second
 		s.Damaged, s.RepairStuck, s.JournalCorrupt = len(r.Diverged) > 0 || r.Corruption != "", r.RepairStuck, r.JournalCorrupt
-		s.SyncFailed = r.SyncFailed
+		s.SyncFailed, s.CaughtUp = r.SyncFailed, r.Connected && r.Cursor >= r.Revision
 		if !r.Connected {
 			s.Refusal, s.ConnectErr = r.Code, r.Err
 		}

@@ -86,3 +86,18 @@ func TestPeer_AgesWithoutALeader(t *testing.T) {
 		}
 	}
 }
+
+func TestOfSelf_ReplicaWithoutALeader(t *testing.T) {
+	for _, c := range []struct {
+		self Self
+		want api.HealthState
+	}{
+		{Self{CaughtUp: true, Lag: 100 * time.Second}, api.Degraded},
+		{Self{CaughtUp: true, Lag: 30 * time.Second}, api.Healthy},
+		{Self{Lag: 100 * time.Second}, api.Healthy},
+	} {
+		if got := OfSelf(c.self); got.State != c.want {
+			t.Errorf("caught up %t, lag %s: got %v, want %s", c.self.CaughtUp, c.self.Lag, got, c.want)
+		}
+	}
+}

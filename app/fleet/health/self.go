@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/syncstate"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
@@ -39,6 +40,7 @@ type Self struct {
 
 	// Only at a replica:
 	Sync           api.SyncStatus
+	CaughtUp       bool     // it has a session, and every change that its upstream has announced
 	Refusal        crm.Code // why it has no session
 	ConnectErr     error    // of its last attempt, joined for all upstreams
 	Lease          *api.LeaseStatus
@@ -56,7 +58,7 @@ func OfSelf(s Self) api.Health {
 		return Of(slices.Concat(removed(), s.Other)...)
 	}
 	return Of(slices.Concat(DiskProblems(s.Disk), s.serving(), s.data(), s.lease(), s.Other, s.encryption(), s.certificate(),
-		refusal(s.Refusal), s.sync())...)
+		refusal(s.Refusal), s.upstream(), s.sync())...)
 }
 
 // DiskProblems returns the problem of a data directory's disk, if it has one.
@@ -188,6 +190,15 @@ func refusal(code crm.Code) []api.NodeProblem {
 func stalled(s api.SyncStatus) []api.NodeProblem {
 	message := "the node connects, but its " + strings.Join(s.Stalled, " and ") + " make no progress"
 	return failure(CodeSyncStalled, message, runbook("SyncStalled"))
+}
+
+// upstream infers a missing leader, because data ages without a backlog only if no leader confirms that it is current.
+func (s Self) upstream() []api.NodeProblem {
+	if !s.CaughtUp || s.Lag <= syncstate.MaxLag {
+		return nil
+	}
+	return warning(CodeLagging, "the node is connected, but has not heard from a cluster leader for more than a minute",
+		"Edits are saved here, and committed later. Run `tradepost status` at a master to check that the cluster has a leader.")
 }
 
 func (s Self) sync() []api.NodeProblem {
