@@ -18,10 +18,10 @@ import (
 
 // Backup writes a backup file of this master's committed state from one read transaction; see
 // [BackupInfo]. It works on any master. The backup includes everything committed before the call. If no
-// leader responds, the backup holds only this master's local state, and its creation time is the time of
-// the latest edit or node report in that state. The cluster does not rely on the backup until it is passed
-// to AnnounceBackup. While the database is being written, it cannot shrink and no snapshot from the
-// leader can be installed.
+// leader responds or this master cannot catch up in time, the backup is marked as stale: it holds only this
+// master's local state, and its creation time is that of the latest edit or node report in that state. The
+// cluster does not rely on the backup until it is passed to AnnounceBackup. While the database is being
+// written, it cannot shrink and no snapshot from the leader can be installed.
 func (m *Master) Backup(ctx context.Context, w io.Writer, content BackupContent) (BackupInfo, error) {
 	var info BackupInfo
 	var files []blob.ID
@@ -29,7 +29,7 @@ func (m *Master) Backup(ctx context.Context, w io.Writer, content BackupContent)
 	createdAt, catchUpErr := m.now(), m.catchUp(ctx)
 	err := m.raftNode.FSM().ViewCopy(func(tx *store.Tx) (err error) {
 		if catchUpErr != nil {
-			m.log.Warn("no leader responded; the backup may be missing recent edits", "error", catchUpErr)
+			m.log.Warn("cannot catch up with a leader; the backup may be missing recent edits", "error", catchUpErr)
 			if createdAt, err = fsm.LastActivity(tx); err != nil {
 				return err
 			}
@@ -37,6 +37,7 @@ func (m *Master) Backup(ctx context.Context, w io.Writer, content BackupContent)
 		if info, err = describeBackup(tx, createdAt); err != nil {
 			return err
 		}
+		info.Stale = catchUpErr != nil
 		if content.List != nil {
 			if files, err = content.List(tx); err != nil {
 				return err
@@ -113,10 +114,13 @@ func describeBackup(tx *store.Tx, createdAt time.Time) (b BackupInfo, err error)
 	return b, err
 }
 
+// announceTimeout is long enough for an election.
+const announceTimeout = 10 * time.Second
+
 // AnnounceBackup records in the Raft log that a backup file has been written and verified. From their next
 // session on, replicas may discard the edits that it covers. The error has code wrong_cluster or invalid
 // if the backup does not match the masters' data, and unavailable until every master supports backups.
-// Other errors are those of a Raft proposal.
+// Other errors are those of a Raft proposal. Without a quorum, it fails after 10 seconds.
 func (m *Master) AnnounceBackup(ctx context.Context, b BackupInfo) error {
 	e, err := b.entry()
 	if err != nil {
@@ -125,6 +129,8 @@ func (m *Master) AnnounceBackup(ctx context.Context, b BackupInfo) error {
 	if err := m.validateBackup(b); err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
+	defer cancel()
 	return m.raftNode.Retry(ctx, func() error {
 		id, addr, self := m.raftNode.Leader()
 		switch {

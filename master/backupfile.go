@@ -174,7 +174,7 @@ func (b BackupInfo) verifyDatabase(ctx context.Context, path string, tx *store.T
 	if err != nil {
 		return err
 	}
-	got.Size, got.SHA256, got.CreatedAt, got.FileCount = b.Size, b.SHA256, b.CreatedAt, b.FileCount
+	got.Size, got.SHA256, got.CreatedAt, got.FileCount, got.Stale = b.Size, b.SHA256, b.CreatedAt, b.FileCount, b.Stale
 	if got != b {
 		return corruptBackupError(path,
 			"the database has revision %d, timeline %d and state hash %s, but the trailer has %d, %d and %s",

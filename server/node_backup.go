@@ -184,6 +184,7 @@ func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, err
 			Rev:       b.Rev,
 			RaftIndex: b.RaftIndex,
 			CreatedAt: b.CreatedAt,
+			Stale:     b.Stale,
 			StateHash: b.StateHash,
 		},
 		Announce: func(ctx context.Context) error { return n.master.AnnounceBackup(ctx, b) },

@@ -3,6 +3,7 @@ package server_test
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
@@ -119,5 +121,33 @@ func TestBackup_IsScheduledAtAFollower(t *testing.T) {
 			}
 			return nil
 		})
+	})
+}
+
+func TestBackup_IsStaleWithoutQuorum(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		ctx, trio := t.Context(), servertest.NewTrio(t)
+		i := (trio.Leader() + 1) % 3
+		key, err := age.GenerateX25519Identity()
+		must(t, err)
+		trio.Nodes[i].Stop()
+		trio.Settings[i].Backup.Target, trio.Settings[i].Backup.Recipients = t.TempDir(), []string{key.Recipient().String()}
+		trio.Start(i)
+		servertest.Eventually(t, trio.Nodes[i].Master().Ready)
+		backups := trio.Nodes[i].Client.Backups()
+		check := func(wantStale bool) {
+			start := time.Now()
+			result, err := backups.Run(ctx)
+			must(t, err)
+			download := func(w io.Writer) error { return backups.Download(ctx, w) }
+			file, err := server.SaveBackup(ctx, filepath.Join(t.TempDir(), "b.db"), download)
+			must(t, err)
+			if took := time.Since(start); result.Stale != wantStale || file.Stale != wantStale || took > 30*time.Second {
+				t.Errorf("got %+v and %+v after %v, want stale = %v within 30s", result, file, took, wantStale)
+			}
+		}
+		check(false)
+		trio.Isolate(i)
+		check(true)
 	})
 }

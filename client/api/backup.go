@@ -23,8 +23,9 @@ type BackupInfo struct {
 	RaftTerm       uint64    `json:"raft_term"`
 	ClusterVersion uint16    `json:"cluster_version"` // the active cluster version
 	CreatedAt      time.Time `json:"created_at"`
-	Size           int64     `json:"size"`       // size of the database in bytes
-	SHA256         string    `json:"sha256"`     // hash of the database, in hex
-	StateHash      string    `json:"state_hash"` // the state hash that masters compare, in hex
+	Size           int64     `json:"size"`            // size of the database in bytes
+	SHA256         string    `json:"sha256"`          // hash of the database, in hex
+	Stale          bool      `json:"stale,omitempty"` // the master could not catch up with a leader, so recent edits may be missing
+	StateHash      string    `json:"state_hash"`      // the state hash that masters compare, in hex
 	backupset.FileCount
 }

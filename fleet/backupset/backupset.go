@@ -14,7 +14,8 @@ type Position struct {
 	Rev       crm.Rev   `json:"rev"`
 	RaftIndex uint64    `json:"raft_index"`
 	CreatedAt time.Time `json:"created_at"`
-	StateHash string    `json:"state_hash"` // SHA-256 over the digests of all territories, in hex
+	Stale     bool      `json:"stale,omitempty"` // the master could not catch up with a leader, so recent edits may be missing
+	StateHash string    `json:"state_hash"`      // SHA-256 over the digests of all territories, in hex
 }
 
 // A Manifest describes a backup and can be read without a key. It is written last, so a backup exists only

@@ -181,7 +181,7 @@ func (s *Scheduler) Backup(ctx context.Context) (backupset.Result, error) {
 		return backupset.Result{}, err
 	}
 	s.cfg.Logger.Info("backup completed", "target", s.target.name, "backup", m.Name, "rev", m.Rev, "bytes", m.Size,
-		"files", m.Files, "missing_files", m.MissingFiles)
+		"files", m.Files, "missing_files", m.MissingFiles, "stale", m.Stale)
 	out := backupset.Result{Manifest: m, Target: s.target.name}
 	if err = errors.Join(s.storeKeys(ctx, m), snap.Announce(ctx)); err == nil { // a master that is no longer part of the cluster must not prune
 		out.Removed, err = s.target.prune(ctx, s.cfg.Cluster, m.Timeline, s.cfg.Settings.Keep, s.cfg.Now())

@@ -77,7 +77,10 @@ back. It then announces the backup, which lets replicas discard their copies of 
 that it contains, and deletes expired backups.
 
 With FILE, download the snapshot to a new local file instead, which needs no target. The
-file has the records and attachments. It is not encrypted, and has no keys or node identity.`,
+file has the records and attachments. It is not encrypted, and has no keys or node identity.
+
+A master that is behind or has no quorum still saves the backup, but the command fails
+with the code stale, because recent edits may be missing.`,
 		Example: `  tradepost backup run
   tradepost backup run before-upgrade.db`,
 		Args: cli.WantArgs("[FILE]"),
@@ -94,14 +97,14 @@ file has the records and attachments. It is not encrypted, and has no keys or no
 				return err
 			}
 			if result.Warning != "" {
-				c.Note("Backup succeeded with a warning: %s", result.Warning)
+				c.Note("The backup was saved with a warning: %s", result.Warning)
 			}
 			g := manifestGrid(result.Manifest)
 			g.Add("target", result.Target)
 			for _, name := range result.Removed {
 				g.Add("expired", name)
 			}
-			return c.Print(cli.NewDetail(result), g.Render)
+			return cmp.Or(c.Print(cli.NewDetail(result), g.Render), checkNotStale(result.Name, result.Stale))
 		},
 	}
 	cmd.Flags().BoolVar(&announce, "announce", false, announceHelp)
@@ -113,7 +116,7 @@ func manifestGrid(m backupset.Manifest) *cli.Grid {
 	g.NoTruncate = true
 	g.Add("backup", m.Name)
 	g.Add("position", fmt.Sprintf("rev %d of timeline %d", m.Rev, m.Timeline))
-	g.Add("created", formatUTC(m.CreatedAt))
+	g.Add("created", formatCreated(m.CreatedAt, m.Stale))
 	g.Add("size", cli.FormatBytes(m.Size))
 	g.Add("files", formatFileCount(m.FileCount))
 	return g
@@ -310,7 +313,7 @@ func (out backupListOutput) render(w io.Writer) {
 		if out.drills[m.Cluster].Backup == m.Name {
 			drill = "passed"
 		}
-		g.Add(formatUTC(m.CreatedAt), m.Timeline, m.Rev, cli.FormatBytes(m.Size), drill, m.Name)
+		g.Add(formatCreated(m.CreatedAt, m.Stale), m.Timeline, m.Rev, cli.FormatBytes(m.Size), drill, m.Name)
 	}
 	g.Render(w)
 	if out.Schedule != nil {

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/master"
@@ -32,7 +34,17 @@ func saveSnapshot(ctx context.Context, c *cli.Env, cl *client.Client, file strin
 		return err
 	}
 	c.Note("%s is not encrypted and has no keys, so a restore also needs a master's data directory.", file)
-	return finishSnapshot(ctx, c, file, info, announce)
+	return cmp.Or(finishSnapshot(ctx, c, file, info, announce && !info.Stale), checkNotStale(file, info.Stale))
+}
+
+// checkNotStale fails for a new backup that is stale, so that a script does not rely on it.
+func checkNotStale(name string, stale bool) error {
+	if !stale {
+		return nil
+	}
+	const message = "the backup was saved, but may lack recent edits, because this master is behind or has no quorum; " +
+		"keep it, and back up again at another master or when this one has caught up"
+	return &crm.Error{Code: crm.CodeStale, Item: name, Message: message}
 }
 
 func verifySnapshot(ctx context.Context, c *cli.Env, file string, announce bool) error {
@@ -76,7 +88,7 @@ func printSnapshot(c *cli.Env, file string, b master.BackupInfo, announced bool)
 		g.Add("file", file)
 		g.Add("cluster", b.Cluster)
 		g.Add("position", fmt.Sprintf("rev %d of timeline %d, raft index %d", b.Rev, b.Timeline, b.RaftIndex))
-		g.Add("created", formatUTC(b.CreatedAt))
+		g.Add("created", formatCreated(b.CreatedAt, b.Stale))
 		g.Add("database size", cli.FormatBytes(b.Size))
 		g.Add("database sha256", b.SHA256)
 		g.Add("files", formatFileCount(b.FileCount))
@@ -89,6 +101,13 @@ func printSnapshot(c *cli.Env, file string, b master.BackupInfo, announced bool)
 }
 
 func formatUTC(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+
+func formatCreated(t time.Time, stale bool) string {
+	if stale {
+		return formatUTC(t) + " (stale)"
+	}
+	return formatUTC(t)
+}
 
 func formatFileCount(c backupset.FileCount) string {
 	text := fmt.Sprintf("%d (%s)", c.Files, cli.FormatBytes(c.FileBytes))
