@@ -211,7 +211,8 @@ func (n *Node) report(ctx context.Context) (api.NodeReport, error) {
 		}
 		return nil // files may be removed during the walk
 	})
-	if err != nil || n.backend().Ready() != nil {
+	notReady := n.backend().Ready()
+	if err != nil || notReady != nil && crm.CodeOf(notReady) != crm.CodeNoLeader { // counting needs no leader
 		return report, err
 	}
 	_, err = n.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
@@ -229,6 +230,7 @@ func (n *Node) report(ctx context.Context) (api.NodeReport, error) {
 		return nil
 	})
 	if crm.CodeOf(err) == crm.CodeCorrupt { // the report is how the masters learn of the damage
+		report.Records = 0
 		return report, nil
 	}
 	return report, err

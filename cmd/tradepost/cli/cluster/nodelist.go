@@ -219,8 +219,11 @@ func addResourceRows(r *api.NodeReport, row func(name, text string)) {
 		requests += fmt.Sprintf(", p50 %.1f ms, p95 %.1f ms", r.Latency.MedianMillis, r.Latency.P95Millis)
 	}
 	row("requests", requests)
-	used, free := cli.FormatBytes(r.DiskUsed), cli.FormatBytes(r.DiskFree)
-	row("disk", fmt.Sprintf("%s, %s used, %s free", cli.FormatCount(r.Records, "record"), used, free))
+	disk := fmt.Sprintf("%s used, %s free", cli.FormatBytes(r.DiskUsed), cli.FormatBytes(r.DiskFree))
+	if r.Records > 0 { // a node that cannot read its data reports no count
+		disk = cli.FormatCount(r.Records, "record") + ", " + disk
+	}
+	row("disk", disk)
 	if !r.CertificateExpiresAt.IsZero() {
 		row("certificate", "valid until "+timeCell(r.CertificateExpiresAt))
 	}
