@@ -53,7 +53,35 @@ func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
 	self.Node, self.Status, self.LastReport, self.LastSeen, self.Reachability = n.id.Node, &own, now, time.Time{}, api.Reachable
 	self.Health, self.LagSeconds, self.Sync = health.Of(own.Problems...), &own.LagSeconds, &own.Sync
 	byNode[n.id.Node] = self
-	return slices.Collect(maps.Values(byNode)), cmp.Or(err, fleetErr, reportErr)
+	list = slices.Collect(maps.Values(byNode))
+	if n.master != nil {
+		setLeader(list, n.master.Status().Leader)
+	} else {
+		setLeader(list, lastReportedLeader(list))
+	}
+	return list, cmp.Or(err, fleetErr, reportErr)
+}
+
+// setLeader marks only the given node as the leader. A former leader's last report may still claim leadership.
+func setLeader(members []appfleet.Member, leader crm.NodeID) {
+	for i, m := range members {
+		if m.Status != nil {
+			report := *m.Status
+			report.IsLeader = m.Node == leader
+			members[i].Status = &report
+		}
+	}
+}
+
+// lastReportedLeader returns the reachable member that claimed leadership most recently, or 0.
+func lastReportedLeader(members []appfleet.Member) crm.NodeID {
+	var last appfleet.Member
+	for _, m := range members {
+		if m.Status != nil && m.Status.IsLeader && m.Reachability == api.Reachable && m.LastReport.After(last.LastReport) {
+			last = m
+		}
+	}
+	return last.Node
 }
 
 func reachabilityOf(node crm.NodeID, l syncserver.Liveness) api.Reachability {
@@ -69,16 +97,11 @@ func reachabilityOf(node crm.NodeID, l syncserver.Liveness) api.Reachability {
 // withLiveness sets the member's reachability and last contact.
 func withLiveness(m appfleet.Member, l syncserver.Liveness) appfleet.Member {
 	m.Reachability = reachabilityOf(m.Node, l)
-	reachable, known := l.Reachable(m.Node)
+	_, known := l.Reachable(m.Node)
 	if at, ok := l.LastContact[m.Node]; ok && known {
 		m.LastSeen = at
 	} else {
 		m.LastSeen = slices.MaxFunc([]time.Time{at, m.LastSeen, m.LastReport}, time.Time.Compare)
-	}
-	if m.Status != nil && !reachable { // a dead leader's last report still claims leadership
-		report := *m.Status
-		report.IsLeader = false
-		m.Status = &report
 	}
 	return m
 }

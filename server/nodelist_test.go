@@ -23,3 +23,21 @@ func TestNodeList_CountsRecordsWithoutQuorum(t *testing.T) {
 		}
 	})
 }
+
+func TestNodeList_HasOneLeaderAfterFailover(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		trio := servertest.NewTrio(t)
+		time.Sleep(time.Minute) // the masters exchange reports
+		old := trio.Leader()
+		trio.Kill(old)
+		time.Sleep(8 * time.Second)
+		survivor := trio.Nodes[(old+1)%3]
+		nodes, err := survivor.Client.Nodes().List(t.Context())
+		must(t, err)
+		for _, n := range nodes {
+			if got, want := n.Report != nil && n.Report.IsLeader, n.Node == survivor.Master().Status().Leader; got != want {
+				t.Errorf("node %d: leader = %v, want %v", n.Node, got, want)
+			}
+		}
+	})
+}
