@@ -160,6 +160,9 @@ func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, err
 	if err := recovery.SavePortalPasswords(n.settings, dir, n.log()); err != nil {
 		return backup.Snapshot{}, err
 	}
+	if err := recovery.SaveSchedule(n.settings.Backup, dir); err != nil {
+		return backup.Snapshot{}, err
+	}
 	var files []blob.ID
 	content := master.BackupContent{
 		List: func(tx *store.Tx) (_ []blob.ID, err error) {

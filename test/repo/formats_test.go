@@ -25,6 +25,7 @@ var (
 		"backup/drill":            "fleet/backupset.Drill",
 		"backup/keys":             "server/recovery.SavedKeys",
 		"backup/manifest":         "fleet/backupset.Manifest",
+		"backup/schedule":         "server/recovery.SavedSchedule",
 		"backup/trailer":          "master.BackupInfo",
 		"file/bucket":             "internal/blob/s3blob.Settings",
 		"file/columns":            "store.ColumnKey",

@@ -446,7 +446,7 @@ A FILE from "tradepost backup run" needs no recovery key, but a master's --dir.
 		Args: cli.WantArgs("[NAME]"),
 	}
 	rf.register(cmd)
-	resume := cmd.Flags().Bool("resume-backups", false, "save --from as this master's backup target; not for a test restore")
+	resume := cmd.Flags().Bool("resume-backups", false, "back up to --from, with the backup's interval and retention; not for a test restore")
 	keysOnly := cmd.Flags().Bool("keys-only", false, "only add the backup's field encryption keys to a stopped master, and keep its data")
 	bf.register(cmd)
 	cmd.Flags().StringVar(&bf.identityFile, "recovery-key", "", backupIdentityHelp)
@@ -455,6 +455,7 @@ A FILE from "tradepost backup run" needs no recovery key, but a master's --dir.
 		if err != nil {
 			return err
 		}
+		resumeSchedule := *resume && s.Backup.Target == "" // a master with a target has its own schedule
 		if *resume {
 			if bf.from == "" || *keysOnly || rf.ignoreRunningMasters {
 				return cli.UsageError("--resume-backups", "use it with --from, and without --keys-only and --%s", cli.IgnoreMastersFlag)
@@ -475,6 +476,11 @@ A FILE from "tradepost backup run" needs no recovery key, but a master's --dir.
 					return err
 				}
 				return cli.PrintDone(c, "restored", "the keys of "+m.Name)
+			}
+			if resumeSchedule {
+				if s.Backup, err = u.ResumeSchedule(s.Backup); err != nil {
+					return err
+				}
 			}
 			if datadir.HasNode(s.Dir) {
 				return confirmAndRestore(c, cmd, &rf, s, u.Snapshot, u.Restore, u.Keys)

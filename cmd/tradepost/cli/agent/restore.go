@@ -211,8 +211,8 @@ func finishRestore(c *cli.Env, s config.Settings, result datadir.Restored) error
 		c.Note("Warning: this master will make no backups. Unless it is a test copy, set backup.target and backup.keep in %s.",
 			s.Path(config.FileName))
 	} else if !isHosted {
-		c.Note("This master will back up to its backup.target, and delete the backups there that backup.keep (%v) does not select. "+
-			"If it is a test copy, remove the target before you start it.", s.Backup.Keep)
+		c.Note("This master will back up to its backup.target every %v, and delete the backups there that backup.keep (%v) does not select. "+
+			"If it is a test copy, remove the target before you start it.", s.Backup.Every, s.Backup.Keep)
 	}
 	c.Note("Keep this output for your auditor. Document numbers skip ahead, because lost documents may have used some.")
 	c.Note("Next: %s", nextCommand)
