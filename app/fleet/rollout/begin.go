@@ -145,9 +145,9 @@ func (s *State) changesSince(m *planfile.Move) (out []string) {
 // creates the records of new sites, so that nodes can join them.
 //
 // A plan without steps only creates its sites, so that the last rollout can still be rolled back. It is recorded only
-// to replace a plan that the cluster has drifted from.
+// if the cluster has no plan or has drifted from it, because drift and latency are measured against the recorded plan.
 func (s *State) beginRequest(p *planfile.Plan, next api.RolloutProgress, newID func() crm.RecordID) (crm.Request, error) {
-	if len(p.Steps) == 0 && next.Reverses == 0 && (s.Plan == nil || len(s.Drift()) == 0) {
+	if len(p.Steps) == 0 && next.Reverses == 0 && s.Plan != nil && len(s.Drift()) == 0 {
 		return s.guardedRequest(next.By, "placement.apply", s.newSiteOps(p, newID)...), nil
 	}
 	next.Serial, next.State, next.Steps, next.Digest = s.Serial+1, api.RolloutRunning, len(p.Steps), p.Digest
