@@ -20,15 +20,23 @@ func awaitUpstream(ctx context.Context, t *testing.T, p *Process, addr string) {
 	t.Helper()
 	client, err := p.Client()
 	must(t, err)
-	must(t, Await(ctx, p.Name+" to connect to "+addr, func() (bool, error) {
+	var last replica.Status
+	err = Await(ctx, p.Name+" to connect to "+addr, func() (bool, error) {
 		var s replica.Status
-		err := client.Diagnostics().Status(ctx, &s)
-		return s.Connected && s.Master == addr, err
-	}))
+		if err := client.Diagnostics().Status(ctx, &s); err != nil {
+			return false, err
+		}
+		last = s
+		return s.Connected && s.Master == addr, nil
+	})
+	if err != nil {
+		t.Fatalf("%v; its candidates are %+v", err, last.Candidates)
+	}
 }
 
-// farLink is a link with a round-trip time of 80 ms.
-var farLink = faultnet.Faults{Up: faultnet.Link{Delay: 40 * time.Millisecond}, Down: faultnet.Link{Delay: 40 * time.Millisecond}}
+// farLink is a link with a round-trip time of 300 ms. A branch leaves it only if one probe of the other upstream takes less
+// than half of that, including the time for which a busy machine does not run the branch.
+var farLink = faultnet.Faults{Up: faultnet.Link{Delay: 150 * time.Millisecond}, Down: faultnet.Link{Delay: 150 * time.Millisecond}}
 
 // cutLink is a link that passes no traffic.
 var cutLink = faultnet.Faults{Up: faultnet.Link{Flow: faultnet.Cut}, Down: faultnet.Link{Flow: faultnet.Cut}}
