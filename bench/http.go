@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -193,12 +194,13 @@ func emptyStatus(context.Context) (api.Status, error) { return api.Status{}, nil
 func newAPIServer(a *app.App) (*httpapi.Server, error) {
 	reporter := reports.New(a, 0)
 	return httpapi.New(httpapi.Config{
-		App:          a,
-		Reports:      reporter,
-		Analytics:    analytics.New(a, reporter.Columns()),
-		Accounts:     accounts.New(accounts.Service{App: a}),
-		Authenticate: func(string) (string, error) { return "bench", nil },
-		Status:       emptyStatus,
-		Registry:     prometheus.NewRegistry(),
+		App:            a,
+		Reports:        reporter,
+		Analytics:      analytics.New(a, reporter.Columns()),
+		Accounts:       accounts.New(accounts.Service{App: a}),
+		Authenticate:   func(string) (string, error) { return "bench", nil },
+		Status:         emptyStatus,
+		ObserveLatency: func(time.Duration) {},
+		Registry:       prometheus.NewRegistry(),
 	})
 }
