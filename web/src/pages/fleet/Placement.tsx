@@ -48,7 +48,7 @@ export function Placement() {
       ) : (
         <Text size="sm">
           {i18n.t("Open a file saved by “{command}” to preview its changes.", {
-            command: "tradepost plan",
+            command: "tradepost plan SPEC.yaml",
           })}
         </Text>
       )}
