@@ -3,6 +3,7 @@ package query
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -46,6 +47,26 @@ func (n *Node) Test(v crm.Value) bool {
 		return ok && n.Op.Holds(c)
 	}
 	return false
+}
+
+// FoldedTest returns the equivalent of [Node.Test] for a caller that has [crm.FoldText] of a value that is not null. It
+// returns nil unless the values are short texts whose folded form decides the condition.
+func (n *Node) FoldedTest() func(folded string) bool {
+	kind := n.Path.Kind()
+	if kind != crm.Text && kind != crm.Email && kind != crm.URL && kind != crm.Phone {
+		return nil
+	}
+	switch isEquality := n.Op == Eq || n.Op == Ne || n.Op == In; {
+	case n.Op == Contains:
+		return func(s string) bool { return strings.Contains(s, n.folded[0]) }
+	case n.Op == Prefix:
+		return func(s string) bool { return strings.HasPrefix(s, n.folded[0]) }
+	case n.Op == Suffix:
+		return func(s string) bool { return strings.HasSuffix(s, n.folded[0]) }
+	case isEquality && kind != crm.Phone && !n.Path.Field.IsIdentifier():
+		return func(s string) bool { return slices.Contains(n.folded, s) != (n.Op == Ne) }
+	}
+	return nil
 }
 
 func (n *Node) hasElement(v crm.Value) bool {

@@ -37,7 +37,9 @@ type column struct {
 	dict  []crm.Value
 	index map[string]uint32
 
+	textBytes  int // total length of the texts in dict
 	textGroups *textGroups
+	folded     *foldedTexts
 
 	// Used if kind is links.
 	links   []uint32 // by row: the linked row of target, or 0 if there is none
@@ -62,7 +64,7 @@ func (ts *Tables) newColumn(t *table, f *crm.Field, part string) *column {
 		c.kind, c.target = links, ts.table(ts.schema.Entity(f.Target))
 	default:
 		c.kind, c.dict, c.index = dictEncoded, make([]crm.Value, 1), map[string]uint32{}
-		c.textGroups = new(textGroups)
+		c.textGroups, c.folded = new(textGroups), new(foldedTexts)
 	}
 	c.grow(len(t.ids))
 	return c
@@ -200,6 +202,7 @@ func (c *column) code(v crm.Value) uint32 {
 		code = uint32(len(c.dict))
 		c.index[key] = code
 		c.dict = append(c.dict, v)
+		c.textBytes += len(v.Str())
 	}
 	return code
 }
@@ -264,11 +267,8 @@ func intValue(k crm.Kind, n int64) crm.Value {
 // bytes estimates the column's memory use.
 func (c *column) bytes() int {
 	n := 8*cap(c.ints) + 8*cap(c.present) + 2*cap(c.currency) + 4*cap(c.codes) + 4*cap(c.links) + 8*cap(c.sources) + 96*len(c.oversized) + 120*len(c.dict)
-	for _, v := range c.dict {
-		n += len(v.Str())
-	}
 	if c.textGroups != nil {
-		n += c.textGroups.bytes()
+		n += c.textBytes + c.textGroups.bytes() + c.folded.bytes()
 	}
 	return n
 }

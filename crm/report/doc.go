@@ -1,4 +1,4 @@
-// Package report groups and aggregates records from in-memory columns.
+// Package report groups, aggregates and lists records from in-memory columns.
 //
 // A [Report] defines what to compute, and [Compile] reads one from text:
 //
@@ -70,6 +70,6 @@
 //
 // # Concurrency
 //
-// Calls to Run may be concurrent. Extend, Put and Delete need exclusive access to the Tables. The package
-// starts no goroutines.
+// Calls to Run and List may be concurrent. Extend, Fill, Put and Delete need exclusive access to the Tables.
+// The package starts no goroutines.
 package report

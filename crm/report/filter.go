@@ -205,15 +205,23 @@ func (c *column) mask(n *query.Node) mask {
 	}
 }
 
-// dictMask evaluates n once per dictionary value.
+// dictMask evaluates n at most once per dictionary value.
 func (c *column) dictMask(n *query.Node) mask {
-	passes := make([]bool, len(c.dict))
-	for code, v := range c.dict {
-		passes[code] = n.Test(v)
+	const unknown, fails, passes = 0, 1, 2
+	results := make([]uint8, len(c.dict))
+	test := func(code uint32) bool { return n.Test(c.dict[code]) }
+	results[0] = uint8(fails + oneIf(test(0)))
+	if testFolded := n.FoldedTest(); testFolded != nil {
+		texts := c.folded.update(c)
+		test = func(code uint32) bool { return testFolded(texts[code]) }
 	}
 	return func(rows []uint32, out []bool) {
 		for i, row := range rows {
-			out[i] = passes[c.codes[row]]
+			code := c.codes[row]
+			if results[code] == unknown {
+				results[code] = uint8(fails + oneIf(test(code)))
+			}
+			out[i] = results[code] == passes
 		}
 	}
 }

@@ -36,6 +36,8 @@ type table struct {
 	live      []bool         // by row
 	liveCount int
 	columns   []*column
+	added     int // index of the first column that the last Extend added
+	sortKeys  *sortKeyCache
 
 	rates *atomic.Pointer[money.Rates] // cache for the exchange rate table; nil until a report needs it
 }
@@ -48,17 +50,20 @@ func (ts *Tables) table(e *crm.Entity) *table {
 	t := ts.tables[id]
 	if t == nil {
 		t = &table{entity: e, owner: ts, rates: new(atomic.Pointer[money.Rates]), rows: map[crm.RecordID]uint32{},
-			ids: make([]crm.RecordID, 1), live: make([]bool, 1)}
+			ids: make([]crm.RecordID, 1), live: make([]bool, 1), sortKeys: new(sortKeyCache)}
 		ts.tables[id] = t
 	}
 	return t
 }
 
 // Extend adds the needed columns that are missing. It returns the entities that got new columns. The
-// caller must pass all of their live records to Put, including those passed earlier. Until then, reports
+// caller must pass all of their live records to Fill or Put, including those passed earlier. Until then, reports
 // on those entities are wrong.
 func (ts *Tables) Extend(needs []Need) []*crm.Entity {
 	var entitiesToLoad []*crm.Entity
+	for _, t := range ts.tables {
+		t.added = len(t.columns)
+	}
 	for _, n := range needs {
 		t := ts.table(n.Entity)
 		known := t.needed && (n.Field == nil || t.column(n.Field, n.Part) != nil)
@@ -84,13 +89,26 @@ func (ts *Tables) Put(entity crm.EntityID, id crm.RecordID, get func(crm.FieldID
 	if t == nil || !t.needed {
 		return
 	}
-	t.invalidateRates()
 	row := t.row(id)
+	t.sortKeys.invalidate(row)
+	t.set(row, t.columns, get)
+}
+
+// Fill is like Put for a record that has not changed since an earlier call, if any. It sets only the columns that the
+// last Extend added, which must have returned the entity.
+func (ts *Tables) Fill(entity crm.EntityID, id crm.RecordID, get func(crm.FieldID) crm.Value) {
+	t := ts.tables[entity]
+	t.set(t.row(id), t.columns[t.added:], get)
+}
+
+// set makes the row live, and sets its values in the columns.
+func (t *table) set(row uint32, columns []*column, get func(crm.FieldID) crm.Value) {
+	t.invalidateRates()
 	if !t.live[row] {
 		t.live[row] = true
 		t.liveCount++
 	}
-	for _, c := range t.columns {
+	for _, c := range columns {
 		c.set(row, c.path.PartOf(get(c.path.Field.ID)))
 	}
 }
@@ -107,6 +125,7 @@ func (ts *Tables) Delete(entity crm.EntityID, id crm.RecordID) {
 		return
 	}
 	t.invalidateRates()
+	t.sortKeys.invalidate(row)
 	t.live[row] = false
 	t.liveCount--
 	for _, c := range t.columns {
@@ -120,11 +139,11 @@ func (t *table) invalidateRates() {
 	}
 }
 
-// Bytes estimates the memory held, in bytes.
+// Bytes estimates the memory held, in bytes. Its cost does not depend on the number of records.
 func (ts *Tables) Bytes() int {
 	n := 0
 	for _, t := range ts.tables {
-		n += 48*len(t.rows) + 17*len(t.ids)
+		n += 48*len(t.rows) + 17*len(t.ids) + t.sortKeys.bytes()
 		for _, c := range t.columns {
 			n += c.bytes()
 		}
