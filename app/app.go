@@ -50,6 +50,7 @@ type Config struct {
 	CallMaster   func(ctx context.Context, exchange func(io.ReadWriter) error) error
 	Blobs        *blobsync.Replicator // stores the content of files; required to use them
 	MaxFileBytes int64                // size limit of an attachment, in bytes; 0 means DefaultMaxFile
+	ColumnBytes  int64                // memory limit of the columns for reports and lists; 0 means store.DefaultColumnBytes
 	TempDir      string               // for large temporary files; "" is the system's directory
 	Hook         Hook                 // runs the plug-ins before an edit; may be nil
 	FollowUp     FollowUp             // runs after the hook; may be nil
@@ -74,6 +75,7 @@ type App struct {
 	visits            vipVisitTracker
 	refusals          refusalLog
 	metrics           metrics
+	columns           *store.Columns
 	segments          store.SegmentResolver // may be nil
 }
 
@@ -93,8 +95,11 @@ func New(cfg Config) *App {
 	}
 	cfg.Mail.Monitor = new(mail.Monitor)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
-	return &App{cfg: cfg, alerts: make(chan crm.Op, maxQueuedAlerts), metrics: newMetrics()}
+	return &App{cfg: cfg, alerts: make(chan crm.Op, maxQueuedAlerts), metrics: newMetrics(), columns: store.NewColumns(cfg.ColumnBytes)}
 }
+
+// Columns returns the cache that lists, reports and analyses share.
+func (a *App) Columns() *store.Columns { return a.columns }
 
 // SetSegmentResolver makes segment("name") available in filters and workflow conditions. Call it before the App is
 // used. It is not part of Config, because the resolver is a use case that needs the App.
@@ -189,6 +194,7 @@ func (a *App) read(ctx context.Context, c Caller, consistency crm.Consistency, f
 	}
 	return a.cfg.Node.Read(ctx, consistency, func(unscoped *store.Reader) error {
 		unscoped.UseSegments(ctx, a.segments)
+		unscoped.UseColumns(ctx, a.columns)
 		unscoped.UseClock(a.cfg.Now)
 		scoped, err := a.scopedReader(unscoped, c)
 		if err != nil {

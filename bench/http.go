@@ -192,11 +192,10 @@ func emptyStatus(context.Context) (api.Status, error) { return api.Status{}, nil
 
 // newAPIServer returns an HTTP API that accepts any token.
 func newAPIServer(a *app.App) (*httpapi.Server, error) {
-	reporter := reports.New(a, 0)
 	return httpapi.New(httpapi.Config{
 		App:            a,
-		Reports:        reporter,
-		Analytics:      analytics.New(a, reporter.Columns()),
+		Reports:        reports.New(a),
+		Analytics:      analytics.New(a, a.Columns()),
 		Accounts:       accounts.New(accounts.Service{App: a}),
 		Authenticate:   func(string) (string, error) { return "bench", nil },
 		Status:         emptyStatus,

@@ -289,12 +289,8 @@ func (n *Node) openApp() (err error) {
 
 // openServices creates the reports and analyses, and a master's job queue.
 func (n *Node) openServices() (err error) {
-	var columnBytes int64
-	if n.env.Hosted {
-		columnBytes = hostedColumnBytes
-	}
-	n.reports = reports.New(n.app, columnBytes)
-	n.analytics = analytics.New(n.app, n.reports.Columns())
+	n.reports = reports.New(n.app)
+	n.analytics = analytics.New(n.app, n.app.Columns())
 	n.app.SetSegmentResolver(n.analytics.ResolveSegment)
 	if len(n.settings.PDFFonts) == 0 {
 		n.reports.Fonts = pdf.SystemFonts(n.env.Logger)

@@ -13,7 +13,7 @@ import (
 // DefaultColumnBytes is the default memory limit of Columns.
 const DefaultColumnBytes = 256 << 20
 
-// Columns is an in-memory column cache for reports. A report reads the files once, and later runs read
+// Columns is an in-memory column cache for reports and lists. The first reads the files, and later ones read
 // only the records that changed. The cache is rebuilt after a schema change, after the base or journal
 // file is replaced, and when the change log does not reach back far enough. Columns is safe for concurrent
 // use.
@@ -36,7 +36,8 @@ const DefaultColumnBytes = 256 << 20
 // may exceed the limit during a run, because its size is known only after loading.
 type Columns struct {
 	limitBytes    int64
-	runs          atomic.Int64 // number of reports run; also the logical clock for LRU eviction
+	runs          atomic.Int64 // number of reports run
+	clock         atomic.Int64 // logical time, for LRU eviction
 	scans         atomic.Int64
 	recordsReread atomic.Int64
 
@@ -78,25 +79,25 @@ func (c *Columns) Stats() ColumnStats {
 // needs uncached columns scans all records involved, and other runs for that entity wait. If an index selects
 // few records for its filter, the first such run, and any run during a scan, reads only those instead; see
 // [Columns.Deferred]. The error comes from ctx, the files or [report.Tables.Run].
-func (c *Columns) Run(ctx context.Context, rd *Reader, def *report.Report) (*report.Result, error) {
-	runNumber := c.runs.Add(1)
+func (c *Columns) Run(ctx context.Context, rd *Reader, def *report.Report) (result *report.Result, err error) {
+	c.runs.Add(1)
+	needs := def.Needs()
+	run := func(ts *report.Tables) (err error) {
+		result, err = ts.Run(def)
+		return err
+	}
 	if rd.isWritable() {
-		return (&columnSet{owner: c}).refreshAndRun(ctx, rd, readerState{}, def)
+		err = (&columnSet{owner: c}).refreshAndUse(ctx, rd, readerState{}, needs, run)
+		return result, err
 	}
 	s := c.setFor(def.Entity.ID)
-	s.lastUsed.Store(runNumber)
-	if s.canDeferLoad(def.Needs()) {
+	if s.canDeferLoad(needs) {
 		if result, ok, err := runIndexed(ctx, rd, def); ok || err != nil {
-			c.deferLoad(s, def.Needs())
+			c.deferLoad(s, needs)
 			return result, err
 		}
 	}
-	state := rd.readerState()
-	if result, done, err := s.runIfCurrent(ctx, rd, state, def); done {
-		return result, err
-	}
-	result, err := s.refreshAndRun(ctx, rd, state, def)
-	c.shrink()
+	err = s.use(ctx, rd, needs, run)
 	return result, err
 }
 
@@ -131,6 +132,7 @@ func (a readerState) changesBetween(b readerState) (changes []change, ok bool) {
 	return append(base, overlay...), ok
 }
 
+// setFor returns the set for an entity, and marks it as the most recently used.
 func (c *Columns) setFor(e crm.EntityID) *columnSet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -139,6 +141,7 @@ func (c *Columns) setFor(e crm.EntityID) *columnSet {
 		s = &columnSet{owner: c, entity: e}
 		c.sets[e] = s
 	}
+	s.lastUsed.Store(c.clock.Add(1))
 	return s
 }
 
@@ -149,7 +152,8 @@ func (c *Columns) shrink() {
 	}
 }
 
-// nextToEvict returns the least recently used set, or nil if the cache is within its limit.
+// nextToEvict returns a set that exceeds the limit by itself, or else the least recently used. It returns nil
+// if the cache is within its limit.
 func (c *Columns) nextToEvict() *columnSet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -157,6 +161,9 @@ func (c *Columns) nextToEvict() *columnSet {
 	sum := int64(0)
 	for _, s := range c.sets {
 		n := s.bytes.Load()
+		if n > c.limitBytes {
+			return s
+		}
 		sum += n
 		if n > 0 && (oldest == nil || s.lastUsed.Load() < oldest.lastUsed.Load()) {
 			oldest = s
@@ -168,25 +175,25 @@ func (c *Columns) nextToEvict() *columnSet {
 	return oldest
 }
 
-// A columnSet holds the columns for reports on one entity, including columns of linked entities.
+// A columnSet holds the columns for reports and lists of one entity, including columns of linked entities.
 //
 // Lock order: file.swapMu of both files (read-locked by the Reader), then columnSet.mu, then Columns.mu
 // and changeLog.mu.
 type columnSet struct {
 	owner    *Columns
 	entity   crm.EntityID
-	lastUsed atomic.Int64 // value of Columns.runs when the set was last used
+	lastUsed atomic.Int64 // value of Columns.clock when the set was last used
 	bytes    atomic.Int64 // size of tables, readable without mu; 0 if tables is nil
 	scanning atomic.Bool  // columns are being loaded
 
-	mu                  sync.RWMutex       // protects the fields below; runs hold the read lock
-	tables              *report.Tables     // nil if not loaded
-	loadedState         readerState        // the state that tables reflects
-	loadedColumns       map[ColumnKey]bool // the columns that tables has
-	entities            map[crm.EntityID]bool
-	measuredBytes       int64 // last measured size of tables, in bytes
-	writesSinceMeasured int   // records written since measuredBytes was updated
-	visibility          visibilityCache
+	scansBeforeLoad atomic.Int64 // counts down from scansAfterEviction
+
+	mu            sync.RWMutex       // protects the fields below; runs hold the read lock
+	tables        *report.Tables     // nil if not loaded
+	loadedState   readerState        // the state that tables reflects
+	loadedColumns map[ColumnKey]bool // the columns that tables has
+	entities      map[crm.EntityID]bool
+	visibility    visibilityCache
 }
 
 func (s *columnSet) keyOf(n report.Need) ColumnKey {
@@ -197,30 +204,40 @@ func (s *columnSet) keyOf(n report.Need) ColumnKey {
 	return k
 }
 
-// writesPerSizeCheck is the number of record writes between size measurements of a set.
-const writesPerSizeCheck = 4096
+// A tablesFunc reads tables, which are valid until it returns.
+type tablesFunc func(*report.Tables) error
 
-// runIfCurrent computes the report under the read lock. done is false if the set must be refreshed first.
-func (s *columnSet) runIfCurrent(ctx context.Context, rd *Reader, state readerState, def *report.Report) (result *report.Result, done bool, err error) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if s.tables == nil || s.loadedState != state || !s.hasColumns(def.Needs()) {
-		return nil, false, nil
+// use calls fn with the needed columns of the records that the read-only Reader rd shows.
+func (s *columnSet) use(ctx context.Context, rd *Reader, needs []report.Need, fn tablesFunc) error {
+	defer s.owner.shrink()
+	state := rd.readerState()
+	if done, err := s.useIfCurrent(ctx, rd, state, needs, fn); done {
+		return err
 	}
-	result, err = s.runReport(ctx, rd, def)
-	return result, true, err
+	return s.refreshAndUse(ctx, rd, state, needs, fn)
 }
 
-// runReport computes the report over the records visible to rd. rd must be at the same state as the
-// tables.
-func (s *columnSet) runReport(ctx context.Context, rd *Reader, def *report.Report) (*report.Result, error) {
+// useIfCurrent calls fn under the read lock. done is false if the set must be refreshed first.
+func (s *columnSet) useIfCurrent(ctx context.Context, rd *Reader, state readerState, needs []report.Need, fn tablesFunc) (done bool, err error) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.tables == nil || s.loadedState != state || !s.hasColumns(needs) {
+		return false, nil
+	}
+	return true, s.useVisible(ctx, rd, needs, fn)
+}
+
+// useVisible calls fn with the records visible to rd, which must be at the same state as the tables.
+func (s *columnSet) useVisible(ctx context.Context, rd *Reader, needs []report.Need, fn tablesFunc) error {
 	ts := s.tables
-	if visible, err := s.visibility.visibleRecords(ctx, rd, ts, s.loadedState, def.Needs()); err != nil {
-		return nil, err
+	if visible, err := s.visibility.visibleRecords(ctx, rd, ts, s.loadedState, needs); err != nil {
+		return err
 	} else if len(visible) > 0 {
 		ts = ts.VisibleOnly(visible)
 	}
-	return ts.Run(def)
+	err := fn(ts)
+	s.bytes.Store(int64(s.tables.Bytes())) // fn may have cached sort keys or texts
+	return err
 }
 
 func (s *columnSet) hasColumns(needs []report.Need) bool {
@@ -232,21 +249,27 @@ func (s *columnSet) hasColumns(needs []report.Need) bool {
 	return true
 }
 
-// refreshAndRun brings the set to the state of the Reader and computes the report.
-func (s *columnSet) refreshAndRun(ctx context.Context, rd *Reader, state readerState, def *report.Report) (*report.Result, error) {
+// refreshAndUse brings the set to the state of the Reader and calls fn.
+func (s *columnSet) refreshAndUse(ctx context.Context, rd *Reader, state readerState, needs []report.Need, fn tablesFunc) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	wasLoaded := s.tables != nil
-	if err := s.refresh(ctx, rd.Unscoped(), state, def.Needs()); err != nil {
-		return nil, err
+	if wasLoaded { // an interrupted refresh drops the columns of all users, and browsers often cancel lists
+		ctx = context.WithoutCancel(ctx)
+	}
+	if err := s.refresh(ctx, rd.Unscoped(), state, needs); err != nil {
+		return err
 	}
 	if wasLoaded && s.bytes.Load() > s.owner.limitBytes {
 		s.releaseTables()
-		if err := s.refresh(ctx, rd.Unscoped(), state, def.Needs()); err != nil {
-			return nil, err
+		if err := s.refresh(ctx, rd.Unscoped(), state, needs); err != nil {
+			return err
 		}
 	}
-	return s.runReport(ctx, rd, def)
+	return s.useVisible(ctx, rd, needs, fn)
 }
 
 // refresh updates the tables to the Reader's state and adds the needed columns. It detaches
@@ -268,11 +291,7 @@ func (s *columnSet) refresh(ctx context.Context, rd *Reader, state readerState, 
 		return err
 	}
 	s.tables, s.loadedState = ts, state
-	if s.writesSinceMeasured >= writesPerSizeCheck {
-		s.measuredBytes = int64(ts.Bytes())
-		s.writesSinceMeasured = 0
-	}
-	s.bytes.Store(s.measuredBytes)
+	s.bytes.Store(int64(ts.Bytes()))
 	return nil
 }
 
@@ -286,6 +305,7 @@ func (s *columnSet) evict() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.releaseTables()
+	s.scansBeforeLoad.Store(scansAfterEviction)
 	s.visibility.reset()
 }
 
@@ -311,7 +331,6 @@ func (s *columnSet) reread(ctx context.Context, rd *Reader, ts *report.Tables, c
 		}
 		ts.Put(k.Entity, k.ID, rec.Value)
 	}
-	s.writesSinceMeasured += len(done)
 	s.owner.recordsReread.Add(int64(len(done)))
 	return nil
 }
@@ -322,7 +341,6 @@ func (s *columnSet) addColumns(ctx context.Context, rd *Reader, ts *report.Table
 	for _, e := range ts.Extend(needs) {
 		s.scanning.Store(true)
 		s.entities[e.ID] = true
-		s.writesSinceMeasured = writesPerSizeCheck
 		s.owner.scans.Add(1)
 		if err := rd.fillTables(ctx, ts, e); err != nil {
 			return err
@@ -349,7 +367,7 @@ func (r *Reader) fillTables(ctx context.Context, ts *report.Tables, e *crm.Entit
 	var raw crm.Raw
 	get, n := raw.Value, 0
 	err := r.forEachRawRecord(ctx, e.ID, &raw, func(id crm.RecordID) error {
-		ts.Put(e.ID, id, get)
+		ts.Fill(e.ID, id, get)
 		if n++; n%recordsPerRelease == 0 {
 			r.base.kv.ReleaseMappedPages()
 		}

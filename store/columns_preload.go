@@ -48,8 +48,8 @@ func (c *Columns) Keys() []ColumnKey {
 	return keys
 }
 
-// Deferred returns the columns that reports have done without by using an index. Pass them to Preload, or the
-// next such report loads them.
+// Deferred returns the columns that reports and lists have done without. Pass them to Preload, or the
+// next such query loads them.
 func (c *Columns) Deferred() []ColumnKey {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -2,34 +2,33 @@ package store
 
 import (
 	"bytes"
-	"encoding/base64"
-	"encoding/binary"
+	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // A Page is one page of a list.
 type Page struct {
 	Records []*crm.Record // shared with other transactions; clone one before modifying it
 	Next    string        // cursor of the next page; "" if this is the last
-	Scanned int           // number of records examined
+	Scanned int           // number of records examined, or the equivalent of other work
+	Total   int           // number of records in the whole list, if it was served from columns; otherwise 0
 }
 
 // List returns one page of the records that match q. Records are ordered by the sort fields, with nulls last in both
-// directions, text by the site's language and settings by position, and then by ID in the direction of the last. The order is total, so
+// directions, text by the site's language, settings by position and links by title, and then by ID in the direction of
+// the last. The order is total, so
 // cursors are exact: a record whose sort position does not change appears exactly once. Sort keys after
 // the id field are ignored.
 //
-// If an index serves the filter or order, the cost is proportional to the page size. Otherwise List reads
-// all records that the best index selects. An offset costs about 0.1 µs per skipped record, plus reading
+// If an index serves the filter or order, the cost is proportional to the page size. Otherwise List uses the columns
+// of [Reader.UseColumns], or reads all records that the best index selects.
+// An offset costs about 0.1 µs per skipped record, plus reading
 // the record if the index does not decide the filter. The error has code invalid if the cursor belongs to
-// another list, or if the offset exceeds MaxOffset and no index serves the order.
+// another list, or if the offset exceeds MaxOffset and neither an index nor columns serve the order.
 func (r *Reader) List(q query.List) (Page, error) { return r.ListFunc(q, nil) }
 
 // ErrPageFull is returned by the function given to [Reader.ListFunc] to end the page after the current record.
@@ -39,7 +38,7 @@ var ErrPageFull = errors.New("the page is full")
 // It then holds only one large record in memory at a time. It returns the first error of visit, except [ErrPageFull].
 func (r *Reader) ListFunc(q query.List, visit func(*crm.Record) error) (Page, error) {
 	q.Rates = r.ratesForSort(q)
-	o := orderOf(q, r.base.Schema().EntityByID(q.Entity.ID))
+	o := orderOf(r, q)
 	from, err := o.parseCursor(q.Cursor)
 	if err != nil {
 		return Page{}, err
@@ -50,115 +49,30 @@ func (r *Reader) ListFunc(q query.List, visit func(*crm.Record) error) (Page, er
 	l.filter = q.Where.Residual(p.fixedFields)
 	l.showsAll = r.ShowsAll(q.Entity.ID)
 	l.matchesAll = l.showsAll && l.filter == nil
-	if done, err := l.collectBySetting(p); err != nil {
-		return Page{}, err
-	} else if done {
-		return l.page(visit)
-	}
-	if !p.ordered && q.Offset > MaxOffset {
-		return Page{}, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "offset",
-			Message: "the offset is too large for a sort order without an index; add a filter or sort by another field"}
-	}
-	if p.ordered {
-		err = l.collectInOrder(p)
-	} else {
-		err = l.collectAndSort(p)
-	}
-	if err != nil {
+	if err := l.collect(p); err != nil {
 		return Page{}, err
 	}
 	return l.page(visit)
 }
 
-// MaxOffset is the largest offset for an order that no index serves, because the skipped records are held
+// collectByPlan fills l.hits from the records that p selects.
+func (l *lister) collectByPlan(p plan) error {
+	if done, err := l.collectBySetting(p); done || err != nil {
+		return err
+	}
+	if p.ordered {
+		return l.collectInOrder(p)
+	}
+	if l.q.Offset > MaxOffset && l.maxReads == 0 {
+		return &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "offset",
+			Message: "the offset is too large for this sort order; add a filter, or use the cursor"}
+	}
+	return l.collectAndSort(p)
+}
+
+// MaxOffset is the largest offset for an order that a scan has to sort, because the skipped records are held
 // in memory while sorting.
 const MaxOffset = 100_000
-
-// An order is a sort order with the ID as the final tiebreaker.
-type order struct {
-	entity   *crm.Entity // the unrestricted definition, which determines the collated fields
-	keys     []query.Key
-	rates    *money.Converter // see ratesForSort
-	idDesc   bool
-	checksum uint32 // checksum of the entity, sort keys, collation and rates, stored in each cursor to detect a cursor from another list
-}
-
-func orderOf(q query.List, e *crm.Entity) order {
-	o := order{entity: e, rates: q.Rates}
-	spec := fmt.Appendf(nil, "%d%s", q.Entity.ID, o.rates.Fingerprint())
-	for _, k := range q.Sort {
-		spec = fmt.Appendf(spec, " %d %v%s", k.Field.ID, k.Desc, collationOf(e, k.Field))
-		for _, s := range k.Field.Settings {
-			spec = append(spec, s.ID...)
-		}
-		o.idDesc = k.Desc
-		if k.Field.ID == crm.FieldIDField {
-			break
-		}
-		o.keys = append(o.keys, k)
-	}
-	o.checksum = checksum.Of(nil, spec)
-	return o
-}
-
-// hasSingleDirection reports whether all keys sort in the same direction.
-func (o order) hasSingleDirection() bool {
-	return !slices.ContainsFunc(o.keys, func(k query.Key) bool { return k.Desc != o.idDesc })
-}
-
-// sortKey returns a key whose byte order matches the sort order of the records. value returns the value of
-// one field of the record. No index key is a prefix of another, so inverting the bits of the keys reverses
-// their order.
-func (o order) sortKey(id crm.RecordID, value func(crm.FieldID) crm.Value) []byte {
-	b := make([]byte, 0, 64)
-	for _, k := range o.keys {
-		v := value(k.Field.ID)
-		if sortsBySetting(k) {
-			b = appendSettingRank(b, k, v)
-		}
-		if o.rates != nil && k.Field.Money {
-			var hasRate bool
-			if v, hasRate = o.rates.Value(v); !hasRate {
-				b = append(b, noRateSortKey)
-			}
-		}
-		at := len(b)
-		b = appendSortKey(b, o.entity, k.Field, v)
-		if k.Desc {
-			invert(b[at:])
-		} else if b[at] == nullIndexKey {
-			b[at] = nullSortKey
-		}
-	}
-	at := len(b)
-	b = append(b, id[:]...)
-	if o.idDesc {
-		invert(b[at:])
-	}
-	return b
-}
-
-func invert(b []byte) {
-	for i := range b {
-		b[i] = ^b[i]
-	}
-}
-
-func (o order) cursor(sortKey []byte) string {
-	return base64.RawURLEncoding.EncodeToString(append(binary.BigEndian.AppendUint32(nil, o.checksum), sortKey...))
-}
-
-// parseCursor returns the sort key in the cursor, or nil if s is empty.
-func (o order) parseCursor(s string) ([]byte, error) {
-	if s == "" {
-		return nil, nil
-	}
-	b, err := base64.RawURLEncoding.DecodeString(s)
-	if err != nil || len(b) < 4+idSize || binary.BigEndian.Uint32(b) != o.checksum {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "cursor", Message: "the cursor is not valid for this list; start from the first page"}
-	}
-	return b[4:], nil
-}
 
 // A lister collects one page of a list.
 type lister struct {
@@ -169,6 +83,8 @@ type lister struct {
 	pageSize int
 	hits     []hit // in sort order; holds up to pageSize+1 hits, to detect whether there is a next page
 	scanned  int
+	maxReads int // limit of scanned, at which match returns errTooManyReads; 0: none
+	total    int // see Page.Total
 	raw      crm.Raw
 
 	filter     *query.Expr // the conditions of q.Where that the plan's index does not decide
@@ -281,7 +197,8 @@ func (l *lister) sortKeyOf(h *hit) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return l.order.sortKey(h.key.ID, l.raw.Peek), l.wrapCorrupt(h, l.raw.Err())
+	key, err := l.order.sortKey(h.key.ID, l.raw.Peek)
+	return key, cmp.Or(err, l.wrapCorrupt(h, l.raw.Err()))
 }
 
 // addHit adds a hit and periodically drops those that cannot be on the page, so that memory stays
@@ -300,6 +217,9 @@ func (l *lister) sortAndTrim() {
 
 // match returns the current record of m and whether it is visible and passes the filter.
 func (l *lister) match(m *merge) (h hit, ok bool, err error) {
+	if l.maxReads > 0 && l.scanned >= l.maxReads {
+		return h, false, errTooManyReads
+	}
 	l.scanned++
 	if h, ok, err = l.load(m); !ok || l.matchesAll {
 		return h, ok, err
@@ -371,7 +291,7 @@ func (l *lister) wrapCorrupt(h *hit, err error) error {
 
 // page decodes the records of the page.
 func (l *lister) page(visit func(*crm.Record) error) (Page, error) {
-	p := Page{Scanned: l.scanned + l.evaluator.Scanned}
+	p := Page{Scanned: l.scanned + l.evaluator.Scanned, Total: l.total}
 	n := min(len(l.hits), l.pageSize)
 	if n > 0 && visit == nil {
 		p.Records = make([]*crm.Record, n)
@@ -395,8 +315,9 @@ func (l *lister) page(visit func(*crm.Record) error) (Page, error) {
 			return Page{}, err
 		}
 		if full && i+1 < len(l.hits) {
-			p.Next = l.order.cursor(l.order.sortKey(rec.ID, rec.Value))
-			break
+			key, err := l.order.sortKey(rec.ID, rec.Value)
+			p.Next = l.order.cursor(key)
+			return p, err
 		}
 	}
 	return p, nil

@@ -176,7 +176,7 @@ func (l *lister) startsWithSet(fields []string) bool {
 
 // sortedBy reports whether rows ordered by the remaining index fields are in the requested order.
 func (l *lister) sortedBy(fields []string) bool {
-	return l.order.rates == nil && l.order.hasSingleDirection() &&
+	return l.order.rates == nil && l.order.titles == nil && l.order.hasSingleDirection() &&
 		slices.EqualFunc(fields, l.order.keys, func(name string, k query.Key) bool { return name == k.Field.Name && !sortsBySetting(k) })
 }
 

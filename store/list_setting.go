@@ -48,8 +48,8 @@ func (l *lister) collectBySetting(p plan) (bool, error) {
 	part := *l
 	part.order.keys, part.filter, part.matchesAll = nil, l.q.Where, l.showsAll && l.q.Where == nil
 	for _, s := range settings {
-		prefix := l.order.sortKey(crm.RecordID{}, func(crm.FieldID) crm.Value { return s.Value() })
-		prefix, part.from = prefix[:len(prefix)-idSize], nil
+		prefix := l.order.appendKey(nil, l.order.keys[0], s.Value())
+		part.from = nil
 		if id, resumes := bytes.CutPrefix(l.from, prefix); resumes && len(id) == idSize {
 			part.from = id
 		} else if bytes.Compare(prefix, l.from) < 0 {

@@ -124,6 +124,9 @@ func (fx *listFixture) want(q query.List) []*crm.Record {
 		for _, k := range q.Sort {
 			desc = k.Desc
 			x, y := a.Value(k.Field.ID), b.Value(k.Field.ID)
+			if k.Field.Kind == crm.Link && compareForSort(fx.title(x), fx.title(y)) != 0 {
+				x, y = fx.title(x), fx.title(y)
+			}
 			if c := compareForSort(x, y); c != 0 {
 				return applyDirection(c, desc || x.IsNull() || y.IsNull()) // a null compares lowest, and sorts last
 			}
@@ -131,6 +134,14 @@ func (fx *listFixture) want(q query.List) []*crm.Record {
 		return applyDirection(bytes.Compare(a.ID[:], b.ID[:]), desc)
 	})
 	return out
+}
+
+// title returns the name of a linked account, or Null if it is not live.
+func (fx *listFixture) title(link crm.Value) crm.Value {
+	if a := fx.records[entityAccount][link.Link()]; a != nil && !a.Deleted {
+		return a.Value(accountName)
+	}
+	return crm.Value{}
 }
 
 func applyDirection(c int, desc bool) int {
@@ -157,7 +168,7 @@ var filters = []string{
 
 var sorts = []string{
 	"", "", "amount", "-amount", "stage,amount", "-stage,-amount", "stage,-amount", "name,-close_date", "-name",
-	"close_date", "-id", "stage,id", "-created_at", "account,amount", "-stage,amount,-id",
+	"close_date", "-id", "stage,id", "-created_at", "account,amount", "-account", "-stage,amount,-id",
 }
 
 // TestListAgainstSortedSlice pages through random lists of the base and overlay. It compares each result
@@ -168,6 +179,9 @@ func TestListAgainstSortedSlice(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 2))
 			fx := newListFixture(t, rnd, seed > 0)
 			read(t, fx.db, fx.journal, func(r *Reader) error {
+				if seed%2 == 0 {
+					r.UseColumns(t.Context(), NewColumns(0))
+				}
 				if seed == 5 {
 					useInMemoryRows(t, r)
 				}

@@ -36,6 +36,7 @@ type Reader struct {
 	unsaved      []*crm.Record // see WithRecords
 	segments     segmentCache
 	rates        rateCache
+	columns      columnSource
 
 	rebuiltOverlayRows map[crm.EntityID][]row // built by rebuildOverlayRows if the journal's rows do not match the base's schema
 }

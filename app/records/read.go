@@ -163,7 +163,7 @@ func List(rd *app.Reader, in ListInput) (app.JSON[api.RecordList], error) {
 	if page.Next != "" {
 		out = app.AppendString(append(out, `,"next":`...), page.Next)
 	}
-	n, known, err := totalCount(rd, l, items.count, page.Next)
+	n, known, err := totalCount(rd, l, items.count, page)
 	if known {
 		out = strconv.AppendInt(append(out, `,"count":`...), int64(n), 10)
 	}
@@ -171,10 +171,12 @@ func List(rd *app.Reader, in ListInput) (app.JSON[api.RecordList], error) {
 }
 
 // totalCount returns the total length of a list if it is cheap to compute: for an unfiltered entity, or
-// for a list that fits on one page.
-func totalCount(rd *app.Reader, l query.List, listed int, next string) (n int, known bool, err error) {
+// for a list that was served from columns or fits on one page.
+func totalCount(rd *app.Reader, l query.List, listed int, page store.Page) (n int, known bool, err error) {
 	switch {
-	case next == "" && l.Cursor == "" && (l.Offset == 0 || listed > 0):
+	case page.Total > 0:
+		return page.Total, true, nil
+	case page.Next == "" && l.Cursor == "" && (l.Offset == 0 || listed > 0):
 		return l.Offset + listed, true, nil
 	case l.Where == nil && rd.ShowsAll(l.Entity.ID):
 		n, err = rd.Count(l.Entity.ID)

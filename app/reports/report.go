@@ -109,12 +109,12 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (c
 
 // compute fills in the results of out.Def. It returns the currencies that it did not convert, in either period.
 func (s *Service) compute(ctx context.Context, rd *app.Reader, out *computedReport) (currencies []string, err error) {
-	if out.Result, err = s.columnCache.Run(ctx, rd.Reader, out.Def); err != nil {
+	if out.Result, err = s.app.Columns().Run(ctx, rd.Reader, out.Def); err != nil {
 		return nil, err
 	}
 	currencies = slices.Clone(out.Currencies)
 	if previous := out.Def.Previous(); previous != nil {
-		result, err := s.columnCache.Run(ctx, rd.Reader, previous)
+		result, err := s.app.Columns().Run(ctx, rd.Reader, previous)
 		if err != nil {
 			return nil, err
 		}

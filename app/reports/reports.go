@@ -6,7 +6,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/internal/pdf"
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // Validators returns the validators of this package, for [app.Config].
@@ -17,18 +16,11 @@ func Validators() []app.Validator { return []app.Validator{validateSavedReports,
 type Service struct {
 	Fonts pdf.Fonts // fallback fonts for PDF files; set before first use
 
-	app         *app.App
-	columnCache *store.Columns
+	app *app.App
 }
 
-// New returns a Service. cacheBytes limits the size of the columns that it caches between reports; 0 means
-// store.DefaultColumnBytes.
-func New(a *app.App, cacheBytes int64) *Service {
-	return &Service{app: a, columnCache: store.NewColumns(cacheBytes)}
-}
-
-// Columns returns the column cache, so that analyses can share it.
-func (s *Service) Columns() *store.Columns { return s.columnCache }
+// New returns a Service.
+func New(a *app.App) *Service { return &Service{app: a} }
 
 // queryWhileAuthorized is app.Query for slow work that must stop if the caller loses access.
 func queryWhileAuthorized[T any](ctx context.Context, c *app.Call, fn func(context.Context, *app.Reader) (T, error)) (out T, err error) {

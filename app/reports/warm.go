@@ -27,12 +27,12 @@ func (s *Service) KeepWarm(ctx context.Context, path string) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-s.columnCache.KeysChanged():
+		case <-s.app.Columns().KeysChanged():
 		}
-		if err := s.load(ctx, s.columnCache.Deferred()); err != nil && ctx.Err() == nil {
+		if err := s.load(ctx, s.app.Columns().Deferred()); err != nil && ctx.Err() == nil {
 			log.Warn("failed to load report columns in the background; reports will load them on demand", "error", err)
 		}
-		keys := s.columnCache.Keys()
+		keys := s.app.Columns().Keys()
 		if ctx.Err() != nil || slices.Equal(keys, saved) { // a load that the shutdown interrupted must not shorten the list
 			continue
 		}
@@ -65,7 +65,7 @@ func (s *Service) load(ctx context.Context, keys []store.ColumnKey) error {
 	}
 	// The cache is shared by all callers. Each report applies its caller's permissions when it runs.
 	_, err := s.app.TrustedNode(app.System).Read(ctx, app.Local, func(rd *store.Reader) error {
-		return s.columnCache.Preload(ctx, rd, keys)
+		return s.app.Columns().Preload(ctx, rd, keys)
 	})
 	return err
 }
@@ -79,4 +79,4 @@ func writeColumnKeys(path string, keys []store.ColumnKey) error {
 }
 
 // CacheStats returns the statistics of the column cache.
-func (s *Service) CacheStats() store.ColumnStats { return s.columnCache.Stats() }
+func (s *Service) CacheStats() store.ColumnStats { return s.app.Columns().Stats() }
