@@ -11,6 +11,7 @@ require (
 	codeberg.org/go-fonts/dejavu v0.4.0
 	codeberg.org/go-pdf/fpdf v0.12.0
 	filippo.io/age v1.2.1
+	github.com/KimMachineGun/automemlimit v0.7.5
 	github.com/VictoriaMetrics/metricsql v0.87.6
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/bojanz/currency v1.5.1
@@ -73,6 +74,8 @@ require (
 	gonum.org/v1/gonum v0.17.0
 	pgregory.net/rapid v1.3.0
 )
+
+require github.com/pbnjay/memory v0.0.0-20210728143218-7b4eea64cf58 // indirect
 
 require (
 	cel.dev/expr v0.25.1 // indirect

@@ -23,9 +23,6 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// hostedColumnBytes limits the column cache of a hosted node.
-const hostedColumnBytes = 64 << 20
-
 // A Hosted is a master that a host opens on demand. Its methods are safe for concurrent use while the node runs.
 type Hosted struct{ *Node }
 

@@ -37,9 +37,7 @@ func (n *Node) appConfig() app.Config {
 		Rand: n.env.Rand, Background: n.background, TempDir: n.settings.Dir, FollowUp: support.EmailReplies}
 	configured := sync.OnceValue(func() string { return ownURL(n) })
 	c.URL = func() string { return cmp.Or(n.commands.url.approved(), configured()) }
-	if c.Hosted = n.env.Hosted; c.Hosted {
-		c.ColumnBytes = hostedColumnBytes
-	}
+	c.Hosted, c.ColumnBytes = n.env.Hosted, columnLimit(n.env.Hosted)
 	c.UsesWebCA = func() bool { return n.listener.UsesWebCA() }
 	c.Validators = append(c.Validators, template.RenameTranslations, template.ValidateTemplates, app.ResolveLookups)
 	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo, company.ValidateColor,

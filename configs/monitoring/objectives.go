@@ -37,7 +37,7 @@ var objectives = []objective{
 		totalSelectors: []string{`tradepost_query_duration_seconds_count{kind=~"point|list|search"}`},
 		symptom:        "reads take over 100 ms",
 		remedy: "Check rows scanned, CPU and memory on the Site dashboard. If many rows are scanned, " +
-			"a list is filtered or sorted by an unindexed field (docs/administration/customization.md). " +
+			"a list searches long text, or its columns do not fit in an eighth of the memory. " +
 			"Otherwise the machine is busy, for example with an import (`tradepost job list`), " +
 			"or the database does not fit in memory.",
 	},

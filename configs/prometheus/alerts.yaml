@@ -1066,7 +1066,7 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          description: Check rows scanned, CPU and memory on the Site dashboard. If many rows are scanned, a list is filtered or sorted by an unindexed field (docs/administration/customization.md). Otherwise the machine is busy, for example with an import (`tradepost job list`), or the database does not fit in memory.
+          description: Check rows scanned, CPU and memory on the Site dashboard. If many rows are scanned, a list searches long text, or its columns do not fit in an eighth of the memory. Otherwise the machine is busy, for example with an import (`tradepost job list`), or the database does not fit in memory.
           impact: The SLO allows 1%. At this rate the 30-day error budget is exhausted within 5 days.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#latencyfastburn
           summary: on {{ $labels.instance }}, {{ $value | humanizePercentage }} of reads take over 100 ms
@@ -1078,7 +1078,7 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          description: Check rows scanned, CPU and memory on the Site dashboard. If many rows are scanned, a list is filtered or sorted by an unindexed field (docs/administration/customization.md). Otherwise the machine is busy, for example with an import (`tradepost job list`), or the database does not fit in memory.
+          description: Check rows scanned, CPU and memory on the Site dashboard. If many rows are scanned, a list searches long text, or its columns do not fit in an eighth of the memory. Otherwise the machine is busy, for example with an import (`tradepost job list`), or the database does not fit in memory.
           impact: The SLO allows 1%. At this rate the 30-day error budget is exhausted within 30 days.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#latencyslowburn
           summary: on {{ $labels.instance }}, {{ $value | humanizePercentage }} of reads take over 100 ms
