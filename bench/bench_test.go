@@ -46,6 +46,9 @@ func TestQuick(t *testing.T) {
 			continue
 		}
 		t.Run(s.name, func(t *testing.T) {
+			if _, err := os.Stat(postgresBin); err != nil && s.name == userLists.name {
+				t.Skip("needs PostgreSQL:", err)
+			}
 			o := smokeOptions()
 			o.sections, o.root = []section{s}, emptyRepository(t)
 			if _, err := run(t.Context(), o); err != nil {

@@ -14,6 +14,7 @@ type chart struct{ file, title string }
 
 var (
 	userChart      = chart{"user.svg", "What a branch user waits for, p50 in milliseconds (lower is better)"}
+	listChart      = chart{"lists.svg", "Lists over the network, p50 in milliseconds (lower is better)"}
 	readChart      = chart{"reads.svg", "Reads, p50 in microseconds (lower is better)"}
 	reportChart    = chart{"reports.svg", "Reports, p50 in milliseconds (lower is better)"}
 	writeChart     = chart{"writes.svg", "Durable local writes per second (higher is better)"}

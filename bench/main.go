@@ -2,7 +2,7 @@
 // README.md in this directory describes the sections, the peers and the method.
 //
 //	go run . [-sections a,b] [-rounds n] [-publish ROOT]
-//	go run . [-main] [-quick] [-sections a,b] [-only regexp] [-rounds n] [-records n] [-backlog n] [-profile DIR]
+//	go run . [-main] [-quick] [-sections a,b] [-only regexp] [-rounds n] [-accounts n] [-records n] [-backlog n] [-profile DIR]
 //	go run . -office DIR [-records n]
 //
 // The last form measures nothing. It serves a node with the sample company's records for the web app's
@@ -59,6 +59,7 @@ func parseFlags(args []string) (o options, office string, err error) {
 		"and in the imported archive (default %d)", o.nodeRecords)
 	records := f.Uint("records", 0, recordsUsage)
 	backlog := f.Uint("backlog", 0, fmt.Sprintf("number of edits that a branch queues during 72 hours offline (default %d)", o.backlog))
+	accounts := f.Uint("accounts", 0, fmt.Sprintf("number of accounts in the list benchmarks (default %d)", o.accounts))
 	root := f.String("publish", "", "replace the measured sections on the results page of the repository in this `directory`")
 	profile := f.String("profile", "", "write a CPU profile of Tradepost for each operation to this `directory`, and report no timings")
 	f.StringVar(&office, "office", "", "serve a node with -records sample records from this `directory` instead of running benchmarks")
@@ -66,7 +67,7 @@ func parseFlags(args []string) (o options, office string, err error) {
 	if f.NArg() > 0 {
 		return o, "", fmt.Errorf("unexpected argument %q: see -help", f.Arg(0))
 	}
-	if *root != "" && (*mainRows || *quick || *only != "" || *profile != "" || *records > 0 || *backlog > 0) {
+	if *root != "" && (*mainRows || *quick || *only != "" || *profile != "" || *records > 0 || *backlog > 0 || *accounts > 0) {
 		return o, "", errors.New("the results page takes only whole sections at full size: with -publish, use only -sections and -rounds")
 	}
 	if *mainRows {
@@ -84,7 +85,7 @@ func parseFlags(args []string) (o options, office string, err error) {
 	if *names != "" {
 		o.sections, err = parseSections(*names)
 	}
-	o.root, o.profileDir = *root, *profile
+	o.root, o.profileDir, o.accounts = *root, *profile, cmp.Or(int(*accounts), o.accounts)
 	o.rounds, o.nodeRecords, o.backlog = cmp.Or(int(*rounds), o.rounds), cmp.Or(int(*records), o.nodeRecords), cmp.Or(int(*backlog), o.backlog)
 	return o, office, err
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,40 +25,36 @@ const postgresBin = "/usr/lib/postgresql/15/bin"
 // pgClients is the number of connections to open, one per client.
 const pgClients = 64
 
-// A postgresServer is a temporary PostgreSQL server that listens only on a Unix socket.
+// A postgresServer is a temporary PostgreSQL server. It listens on loopback TCP, and on a Unix socket in its directory.
 type postgresServer struct {
+	dir, port, password string
+
 	server     *exec.Cmd
-	log        *os.File
 	conns      []*pgx.Conn
 	statements map[string]string // maps each SQL statement to its form with numbered placeholders ($1, $2, ...)
 }
 
-// startPostgres starts a server in dir and loads the data set. The error wraps fs.ErrNotExist if
-// PostgreSQL is not installed.
-func startPostgres(ctx context.Context, dir string, d *data) (_ *postgresServer, err error) {
-	if _, err := os.Stat(filepath.Join(postgresBin, "initdb")); err != nil {
+// loopback is the host at which a postgresServer accepts TCP connections.
+const loopback = "127.0.0.1"
+
+// startPostgres starts a server in dir, connects to it at host, and loads the data set. The error wraps
+// exec.ErrNotFound if PostgreSQL is not installed.
+func startPostgres(ctx context.Context, dir, host string, d *data) (*postgresServer, error) {
+	p, err := newPostgres(ctx, dir)
+	if err != nil {
 		return nil, err
 	}
-	p := &postgresServer{statements: map[string]string{}}
 	for _, text := range []string{
 		pointSQL, listSQL, indexedListSQL, unindexedListSQL, accountSQL, timelineSQL, openOrdersSQL,
 		revenueSQL, monthSQL, pipelineSQL, insertSQL,
 	} {
 		p.statements[text] = numberPlaceholders(text)
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, p.close())
-		}
-	}()
-	if err := p.start(ctx, dir); err != nil {
-		return nil, fmt.Errorf("start PostgreSQL: %w", err)
+	if err = p.start(ctx, host, pgClients); err == nil {
+		err = p.load(ctx, schemaSQL, d.tables(), strings.Split(indexSQL, ";"))
 	}
-	if err := p.connect(ctx, dir); err != nil {
-		return nil, fmt.Errorf("connect to PostgreSQL: %w", err)
-	}
-	if err := p.load(ctx, d); err != nil {
-		return nil, fmt.Errorf("load PostgreSQL: %w", err)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("start PostgreSQL: %w", err), p.close())
 	}
 	return p, nil
 }
@@ -83,41 +80,57 @@ func pgCommand(ctx context.Context, name string, dir string, args ...string) (*e
 	return cmd, nil
 }
 
-func (p *postgresServer) start(ctx context.Context, dir string) error {
-	dataDir := filepath.Join(dir, "data")
-	initdb, err := pgCommand(ctx, "initdb", dir, "-A", "trust", "-U", "bench", "-E", "UTF8", "--locale=C.UTF-8", "-D", dataDir)
+// newPostgres creates an empty database in dir. The error wraps exec.ErrNotFound if PostgreSQL is not installed.
+func newPostgres(ctx context.Context, dir string) (*postgresServer, error) {
+	if _, err := os.Stat(filepath.Join(postgresBin, "initdb")); errors.Is(err, fs.ErrNotExist) {
+		return nil, &exec.Error{Name: postgresBin, Err: exec.ErrNotFound}
+	}
+	p := &postgresServer{dir: dir, password: rand.Text(), statements: map[string]string{}}
+	// Only the server's user can enter dir, but any user of the machine can reach the TCP port.
+	if err := os.WriteFile(filepath.Join(dir, "pwfile"), []byte(p.password), 0o644); err != nil {
+		return nil, err
+	}
+	initdb, err := pgCommand(ctx, "initdb", dir, "--auth-local=trust", "--auth-host=scram-sha-256", "--pwfile=pwfile",
+		"-U", "bench", "-E", "UTF8", "--locale=C.UTF-8", "-D", "data")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if out, err := initdb.CombinedOutput(); err != nil {
-		return fmt.Errorf("initdb: %w: %s", err, out)
+		return nil, fmt.Errorf("initdb: %w: %s", err, out)
 	}
-	if p.log, err = os.Create(filepath.Join(dir, "log")); err != nil {
-		return err
-	}
-	// The server outlives ctx so that close can shut it down cleanly.
-	server, err := pgCommand(context.WithoutCancel(ctx), "postgres", dir, "-D", dataDir, "-k", dir, "-c", "listen_addresses=", "-c", "shared_buffers=512MB",
-		"-c", "random_page_cost=1.1", "-c", "fsync=on", "-c", "synchronous_commit=on", "-c", "max_connections=100")
+	return p, nil
+}
+
+// start starts the server and opens one connection per client. host is loopback, or the server's directory for the
+// Unix socket. The caller must close the server even after an error, and may then start it again.
+func (p *postgresServer) start(ctx context.Context, host string, clients int) error {
+	addr, err := freeAddr()
 	if err != nil {
 		return err
 	}
-	server.Stdout, server.Stderr = p.log, p.log
-	if err := server.Start(); err != nil {
+	p.port = strings.TrimPrefix(addr, loopback+":")
+	// The server outlives ctx so that close can shut it down cleanly.
+	server, err := pgCommand(context.WithoutCancel(ctx), "postgres", p.dir, "-D", "data", "-k", p.dir, "-h", loopback, "-p", p.port,
+		"-c", "shared_buffers=512MB", "-c", "random_page_cost=1.1", "-c", "fsync=on", "-c", "synchronous_commit=on", "-c", "max_connections=100")
+	if err != nil {
+		return err
+	}
+	if _, err := startDaemon(server, filepath.Join(p.dir, "log")); err != nil {
 		return err
 	}
 	p.server = server
-	return nil
+	return p.connect(ctx, host, clients)
 }
 
 // connect opens one connection per client, retrying while the server starts.
-func (p *postgresServer) connect(ctx context.Context, dir string) error {
-	cfg, err := pgx.ParseConfig("host=" + dir + " user=bench dbname=postgres")
+func (p *postgresServer) connect(ctx context.Context, host string, clients int) error {
+	cfg, err := pgx.ParseConfig(fmt.Sprintf("host=%s port=%s user=bench password=%s dbname=postgres sslmode=disable", host, p.port, p.password))
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	for len(p.conns) < pgClients {
+	for len(p.conns) < clients {
 		c, err := pgx.ConnectConfig(ctx, cfg)
 		if err == nil {
 			p.conns = append(p.conns, c)
@@ -132,12 +145,13 @@ func (p *postgresServer) connect(ctx context.Context, dir string) error {
 	return nil
 }
 
-func (p *postgresServer) load(ctx context.Context, d *data) error {
+// load creates the tables, copies their rows, runs the statements that create the indexes, and gathers statistics.
+func (p *postgresServer) load(ctx context.Context, schema string, tables []table, indexes []string) error {
 	c := p.conns[0]
-	if _, err := c.Exec(ctx, schemaSQL); err != nil {
+	if _, err := c.Exec(ctx, schema); err != nil {
 		return err
 	}
-	for _, t := range d.tables() {
+	for _, t := range tables {
 		next, stop := iter.Pull(t.rows)
 		_, err := c.CopyFrom(ctx, pgx.Identifier{t.name}, t.columns, pgx.CopyFromFunc(func() ([]any, error) {
 			values, _ := next() // nil ends the copy
@@ -148,7 +162,7 @@ func (p *postgresServer) load(ctx context.Context, d *data) error {
 			return fmt.Errorf("%s: %w", t.name, err)
 		}
 	}
-	for _, text := range append(strings.Split(indexSQL, ";"), "VACUUM ANALYZE", "CHECKPOINT") {
+	for _, text := range append(indexes, "VACUUM ANALYZE", "CHECKPOINT") {
 		if _, err := c.Exec(ctx, text); err != nil {
 			return err
 		}
@@ -194,9 +208,7 @@ func (p *postgresServer) close() error {
 		errs = append(errs, p.server.Process.Signal(syscall.SIGINT)) // fast shutdown
 		errs = append(errs, p.server.Wait())
 	}
-	if p.log != nil {
-		errs = append(errs, p.log.Close())
-	}
+	p.conns, p.server = nil, nil
 	return errors.Join(errs...)
 }
 
@@ -214,9 +226,9 @@ func (b *bench) startBaselines(ctx context.Context, d *data) (map[string]baselin
 		return nil, nil, errors.Join(err, s.close())
 	}
 	began = time.Now()
-	p, err := startPostgres(ctx, dir, d)
+	p, err := startPostgres(ctx, dir, dir, d)
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, exec.ErrNotFound):
 		b.note("PostgreSQL: not installed (no %s)", postgresBin)
 		return all, s.close, nil
 	case err != nil:

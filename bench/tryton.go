@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"os"
 	"os/exec"
@@ -33,19 +32,17 @@ func startTryton(ctx context.Context, dir string, d *data) (_ *trytonServer, err
 	if _, err := exec.LookPath("trytond"); err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(postgresBin); errors.Is(err, fs.ErrNotExist) {
-		return nil, &exec.Error{Name: postgresBin, Err: exec.ErrNotFound}
+	db, err := newPostgres(ctx, dir)
+	if err != nil {
+		return nil, err
 	}
-	t := &trytonServer{db: new(postgresServer)}
+	t := &trytonServer{db: db}
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("start Tryton: %w", err), t.close())
 		}
 	}()
-	if err := t.db.start(ctx, dir); err != nil {
-		return nil, err
-	}
-	if err := t.db.connect(ctx, dir); err != nil {
+	if err := t.db.start(ctx, dir, 1); err != nil {
 		return nil, err
 	}
 	if err := t.start(ctx, dir); err != nil {
@@ -63,7 +60,7 @@ func (t *trytonServer) start(ctx context.Context, dir string) (err error) {
 	if err := os.WriteFile(passwordFile, []byte(trytonPassword), 0o600); err != nil {
 		return err
 	}
-	env := []string{"LC_ALL=C.UTF-8", "PGHOST=" + dir, "TRYTONPASSFILE=" + passwordFile,
+	env := []string{"LC_ALL=C.UTF-8", "PGHOST=" + dir, "PGPORT=" + t.db.port, "TRYTONPASSFILE=" + passwordFile,
 		"TRYTOND_DATABASE__URI=postgresql://bench@/", "TRYTOND_DATABASE__PATH=" + dir, "TRYTOND_WEB__LISTEN=" + t.addr}
 	admin := exec.CommandContext(ctx, "trytond-admin", "-d", "postgres", "-u", "party", "--activate-dependencies", "--email", "admin@example.com")
 	admin.Env = env
