@@ -2,6 +2,7 @@ package app
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -271,6 +272,9 @@ func (c *Call) FinishAudit(outcome crm.Code) error {
 	}
 	if state.countsAgainstQuota(outcome) {
 		if err := c.enforceQuota(&e, state.policy == AuditExport); err != nil {
+			if refusal, ok := errors.AsType[*crm.Error](err); ok && outcome == "" && (state.edited || c.Replayed) {
+				refusal.Message = "the edit was saved, but its result cannot be shown: " + refusal.Message
+			}
 			return cmp.Or(c.App.cfg.Audit.Add(e), err)
 		}
 	}

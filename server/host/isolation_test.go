@@ -317,9 +317,10 @@ func TestQuotas(t *testing.T) {
 	must(addAccount(t, c))
 
 	o := must(h.host.find("acme"))
-	o.limiter.ReserveN(time.Now(), requestBurst)
-	o.limiter.ReserveN(time.Now(), requestBurst)
+	o.reads.ReserveN(time.Now(), requestBurst)
+	o.reads.ReserveN(time.Now(), requestBurst)
 	wantCode(t, getAccount(t, c, account), api.CodeRateLimited)
+	must(addAccount(t, c)) // edits have their own quota
 	_, metrics := send("GET", h.Client.BaseURL+"/metrics", "", "Authorization", "Bearer "+h.Client.Token)
 	for _, want := range []string{`org_requests_total{org="acme",result="rate_limited"} 1`, `org_usage{org="acme",resource="users"} 3`, "disk_free_bytes"} {
 		if !strings.Contains(metrics, want) {

@@ -66,7 +66,8 @@ type status struct {
 type org struct {
 	host      *Host
 	name, dir string
-	limiter   *rate.Limiter // of requests
+	reads     *rate.Limiter // of GET and HEAD requests
+	writes    *rate.Limiter // of all other requests
 	refusals  *rate.Limiter
 	forwarded *semaphore.Weighted // connections to the server that it has moved to
 
@@ -80,7 +81,8 @@ type org struct {
 }
 
 func newOrg(h *Host, name, dir string) *org {
-	o := &org{host: h, name: name, dir: dir, limiter: rate.NewLimiter(rate.Inf, requestBurst), refusals: rate.NewLimiter(refusalsPerSecond, 1),
+	o := &org{host: h, name: name, dir: dir,
+		reads: rate.NewLimiter(rate.Inf, requestBurst), writes: rate.NewLimiter(rate.Inf, requestBurst), refusals: rate.NewLimiter(refusalsPerSecond, 1),
 		forwarded: semaphore.NewWeighted(maxForwarded), transition: semaphore.NewWeighted(1)}
 	o.state.org = o
 	o.removed, o.markRemoved = context.WithCancel(context.Background())
@@ -223,7 +225,9 @@ func (o *org) serverName() (string, error) {
 
 func (o *org) setRecord(r record) {
 	o.update(func(s *status) { s.record = r })
-	o.limiter.SetLimit(cmp.Or(rate.Limit(r.Quota.RequestsPerSecond), rate.Inf))
+	perSecond := cmp.Or(rate.Limit(r.Quota.RequestsPerSecond), rate.Inf)
+	o.reads.SetLimit(perSecond)
+	o.writes.SetLimit(perSecond)
 }
 
 // save changes the record durably.

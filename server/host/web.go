@@ -68,7 +68,7 @@ func (h *Host) serveOrg(w http.ResponseWriter, r *http.Request, name string) err
 	if err != nil {
 		return err
 	}
-	if err := o.awaitTurn(r.Context()); err != nil {
+	if err := o.awaitTurn(r.Context(), r.Method); err != nil {
 		h.metrics.requests.WithLabelValues(name, "rate_limited").Inc()
 		return err
 	}
@@ -95,13 +95,17 @@ func (h *Host) serveOrg(w http.ResponseWriter, r *http.Request, name string) err
 
 // awaitTurn delays a request that exceeds the rate. It also delays a refusal, because a client that retries at once
 // would use as much processor time as one that is served. Refusals are evenly spaced, so that retries do not arrive in bursts.
-func (o *org) awaitTurn(ctx context.Context) error {
-	if o.limiter.Allow() || waitAtMost(ctx, o.limiter, maxRateDelay) {
+func (o *org) awaitTurn(ctx context.Context, method string) error {
+	limiter := o.writes
+	if method == http.MethodGet || method == http.MethodHead {
+		limiter = o.reads
+	}
+	if limiter.Allow() || waitAtMost(ctx, limiter, maxRateDelay) {
 		return nil
 	}
 	waitAtMost(ctx, o.refusals, maxRefusalDelay)
 	message := fmt.Sprintf("your organization exceeds its quota of requests per second (%.0f); try again in a few seconds",
-		o.limiter.Limit())
+		limiter.Limit())
 	return &crm.Error{Code: api.CodeRateLimited, Message: message}
 }
 

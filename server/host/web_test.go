@@ -14,12 +14,12 @@ import (
 
 func TestAwaitTurn_SpacesRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := &org{limiter: rate.NewLimiter(1, 0), refusals: rate.NewLimiter(refusalsPerSecond, 1)}
+		o := &org{reads: rate.NewLimiter(1, 0), refusals: rate.NewLimiter(refusalsPerSecond, 1)}
 		start, delays := time.Now(), make([]time.Duration, 1000)
 		var clients sync.WaitGroup
 		for i := range delays {
 			clients.Go(func() {
-				wantCode(t, o.awaitTurn(t.Context()), api.CodeRateLimited)
+				wantCode(t, o.awaitTurn(t.Context(), "GET"), api.CodeRateLimited)
 				delays[i] = time.Since(start).Round(time.Millisecond)
 			})
 		}

@@ -101,6 +101,9 @@ func (l concurrencyLimits) forRequest(rt *route, r *http.Request) ([]*concurrenc
 	}
 	body, err := bufferBody(rt, r)
 	if isUpload := body == nil; len(rt.limits) == 0 && (isUpload || len(body) > largeEditBytes) {
+		if rt.onlyReads() { // a large preview must not use the time of edits
+			return []*concurrencyLimit{l.queries}, err
+		}
 		return []*concurrencyLimit{l.largeEdits}, err
 	}
 	return rt.limits, err

@@ -67,10 +67,10 @@ func (l *concurrencyLimit) AcquireProcessor(ctx context.Context) (func(), error)
 	return l.acquireProcessor(ctx)
 }
 
-func (s *Server) ChargeActor(actor string, cost int)  { s.limiter.actors.Spend(actor, cost, s.now()) }
+func (s *Server) ChargeActor(actor string, cost int)  { s.limiter.reads.Spend(actor, cost, s.now()) }
 func (s *Server) ChargeAddress(addr string, cost int) { s.limiter.anonymous.Spend(addr, cost, s.now()) }
 func (s *Server) RetryAfter(actor string) time.Duration {
-	return s.limiter.actors.RetryAfter(actor, s.now())
+	return s.limiter.reads.RetryAfter(actor, s.now())
 }
 
 // AdmitRead returns a call that has passed the rate limiter.

@@ -17,6 +17,10 @@ import (
 // has its own audit entry.
 func (s *Server) mcpRoutes() []route {
 	endpoint := sync.OnceValue(func() *mcpapi.Handler { return mcpapi.New(s.cfg.Version, s.cfg.Reports) })
+	mayWrite := func(x *exchange) bool {
+		_, name, _ := strings.Cut(x.call.Actor, ":")
+		return slices.Contains(s.cfg.MCPWriters, name)
+	}
 	serve := func(x *exchange, _ app.None) error {
 		body, err := readJSONBody(x, x.r)
 		if err != nil {
@@ -26,16 +30,23 @@ func (s *Server) mcpRoutes() []route {
 			return err
 		}
 		x.r.Body = io.NopCloser(bytes.NewReader(body))
-		_, name, _ := strings.Cut(x.call.Actor, ":")
 		endpoint().Serve(uncachedWriter{x}, x.r, mcpapi.Request{
 			ID:       x.Header().Get(api.HeaderRequestID),
 			Call:     x.call,
-			MayWrite: slices.Contains(s.cfg.MCPWriters, name),
+			MayWrite: mayWrite(x),
 			Limit:    s.limitTool,
 		})
 		return nil
 	}
-	return []route{newRoute("POST /mcp", "", serviceAccounts, app.AuditDenials, handleStream(serve), "")}
+	rt := newRoute("POST /mcp", "", serviceAccounts, app.AuditDenials, handleStream(serve), "")
+	rt.isEdit = func(x *exchange) bool {
+		if !mayWrite(x) {
+			return false
+		}
+		body, err := bufferBody(x.route, x.r)
+		return err == nil && endpoint().CallsWriteTool(body)
+	}
+	return []route{rt}
 }
 
 // limitTool implements mcpapi.Request.Limit with the limits of the corresponding API routes.

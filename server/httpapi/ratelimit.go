@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -29,11 +30,11 @@ const burstWindow = time.Minute
 
 // A rateLimiter keeps one user, service account or address from monopolizing the node. The cost of a
 // request is known only after it is served, so a client that exceeds its budget must wait before the next
-// request.
+// request. An actor has one budget for reads and one for edits, so reading never prevents saving.
 type rateLimiter struct {
-	// separate, so that many anonymous addresses cannot use up the token buckets and force users to share one
-	actors, anonymous auth.Throttle
-	rejections        *prometheus.CounterVec
+	reads, edits auth.Throttle
+	anonymous    auth.Throttle // separate, so that many addresses cannot use up the token buckets and force users to share one
+	rejections   *prometheus.CounterVec
 }
 
 // newRateLimiter returns a limiter that allows each client perSecond scanned records per second. Zero
@@ -42,8 +43,9 @@ func newRateLimiter(perSecond int, reg prometheus.Registerer) (*rateLimiter, err
 	rejections := meter.Counters("rate_limited_total", "Requests rejected by a rate limit or a concurrency limit.", "client")
 	l := &rateLimiter{rejections: meter.InitSeries(rejections, "actor", "anonymous")}
 	if perSecond > 0 {
-		l.actors.Burst, l.actors.Every = perSecond*int(burstWindow/time.Second), time.Second/time.Duration(perSecond)
-		l.anonymous.Burst, l.anonymous.Every = l.actors.Burst, l.actors.Every
+		for _, t := range []*auth.Throttle{&l.reads, &l.edits, &l.anonymous} {
+			t.Burst, t.Every = perSecond*int(burstWindow/time.Second), time.Second/time.Duration(perSecond)
+		}
 	}
 	return l, reg.Register(l.rejections)
 }
@@ -52,12 +54,14 @@ func newRateLimiter(perSecond int, reg prometheus.Registerer) (*rateLimiter, err
 // client is the actor, or the address of an anonymous request. The node's operator has no limit.
 func (l *rateLimiter) admit(x *exchange) error {
 	actor := x.call.Actor
-	if l.actors.Burst == 0 || actor != "" && !access.NeedsAuthorization(actor) {
+	if l.reads.Burst == 0 || actor != "" && !access.NeedsAuthorization(actor) {
 		return nil
 	}
-	bucket, name, label := &l.actors, actor, "actor"
+	bucket, name, label := &l.reads, actor, "actor"
 	if actor == "" {
 		bucket, name, label = &l.anonymous, identity.Subnet(x.call.Address), "anonymous"
+	} else if x.isEdit() {
+		bucket = &l.edits
 	}
 	if wait := bucket.RetryAfter(name, x.server.now()); wait > 0 {
 		l.rejections.WithLabelValues(label).Inc()
@@ -69,6 +73,19 @@ func (l *rateLimiter) admit(x *exchange) error {
 	x.call.OnCost = func(records int) { bucket.Spend(name, records, x.server.now()) }
 	x.call.AddCost(x.route.fixedCost())
 	return nil
+}
+
+// isEdit reports whether the request may change something. Its whole cost, including what it reads, then counts as an edit.
+func (x *exchange) isEdit() bool {
+	if x.route.isEdit != nil {
+		return x.route.isEdit(x)
+	}
+	return !x.route.onlyReads()
+}
+
+// onlyReads reports whether the route changes nothing. Previews and some searches are POST requests.
+func (r *route) onlyReads() bool {
+	return r.method == http.MethodGet || r.audit == app.AuditRead || r.audit == app.AuditExport
 }
 
 // fixedCost returns the cost of a request to the route, not counting the records that it scans.

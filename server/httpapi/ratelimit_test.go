@@ -88,3 +88,22 @@ func TestRateLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestRateLimit_ReadsAndEditsHaveSeparateBudgets(t *testing.T) {
+	t.Parallel()
+	s := newMCPServer(t)
+	s.do(t, "system", "POST", "/api/v1/user", `{"name":"Ana","email":"ana@example.com","roles":["admin"]}`, 201)
+	s.reconfigure(func(c *httpapi.Config) { c.RateLimit, c.MCPWriters = 1, []string{"assistant"} }) // one POST uses a whole budget
+	const ana, create = "ana@example.com", `{"ops":[{"op":"create","entity":"account","fields":{"name":"Globex","territory":"lis"}}]}`
+	s.do(t, ana, "POST", "/api/v1/mutations/preview", create, 200)
+	s.do(t, ana, "GET", "/api/v1/account", "", 429)
+	s.do(t, ana, "POST", "/api/v1/mutations/preview", create, 429)
+	s.do(t, ana, "POST", "/api/v1/mutations", create, 201)
+	s.do(t, ana, "POST", "/api/v1/mutations", create, 429)
+
+	s.call("get_record", "VISIBLE", "Acme")
+	if w := s.post(s.key, listToolsMessage); w.Code != 429 {
+		t.Errorf("an MCP read over the limit: got %d, want 429", w.Code)
+	}
+	s.call("update_record", `VISIBLE,"values":{"name":"Renamed"}`, s.visible)
+}

@@ -60,6 +60,11 @@ func TestReadQuota(t *testing.T) {
 	if response := getAsSales("/api/v1/search?q=customer", 429, "contact an administrator"); strings.Contains(response, "Customer") {
 		t.Errorf("the response contains records: %s", response)
 	}
+	refusal := m.do(t, "sales@example.com", "POST", "/api/v1/account", `{"name":"Globex","territory":"lis"}`, 429)
+	saved := m.do(t, "system", "GET", "/api/v1/account?limit=1&sort=-name", "", 200)
+	if !strings.Contains(refusal, "the edit was saved") || !strings.Contains(saved, "Globex") {
+		t.Errorf("an edit by a blocked user returned %s and saved %s", refusal, saved)
+	}
 	m.flushAlerts(t)
 	alerts := m.do(t, "auditor@example.com", "GET", "/api/v1/reviews?kind=alert", "", 200)
 	if strings.Count(alerts, `"actor":"sales@example.com"`) != 2 || !strings.Contains(alerts, "distinct records this hour") {

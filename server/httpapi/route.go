@@ -22,6 +22,8 @@ type route struct {
 	audit            app.AuditPolicy
 	options          routeOption
 	limits           []*concurrencyLimit // set by New
+
+	isEdit func(*exchange) bool // set if the route serves both reads and edits
 	handler
 }
 

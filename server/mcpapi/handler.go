@@ -7,6 +7,7 @@ package mcpapi
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"slices"
 
@@ -52,22 +53,35 @@ type requestKey struct{}
 func requestOf(ctx context.Context) *activeRequest { return ctx.Value(requestKey{}).(*activeRequest) }
 
 // A Handler serves MCP messages. It keeps no state between requests and is safe for concurrent use.
-type Handler struct{ transport http.Handler }
+type Handler struct {
+	writes    map[string]bool // by tool name
+	transport http.Handler
+}
 
 // New returns a handler. version is the release that it reports to clients.
 func New(version string, reports *reports.Service) *Handler {
 	server := mcp.NewServer(&mcp.Implementation{Name: "tradepost", Title: "Tradepost", Version: version},
 		&mcp.ServerOptions{Instructions: instructions, Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}}})
+	writes := map[string]bool{}
 	for _, t := range tools(reports) {
+		writes[t.Name] = !t.Annotations.ReadOnlyHint
 		// The generic mcp.AddTool would round numbers to float64, and reject arguments without an audit entry.
 		server.AddTool(&t.Tool, t.handle)
 	}
 	server.AddReceivingMiddleware(refuseSubscriptions, hideWriteTools)
-	return &Handler{mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server }, &mcp.StreamableHTTPOptions{
+	return &Handler{writes, mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server }, &mcp.StreamableHTTPOptions{
 		Stateless: true, JSONResponse: true,
 		// The check would reject a reverse proxy on the same machine. DNS rebinding gains nothing without an API key.
 		DisableLocalhostProtection: true,
 	})}
+}
+
+// CallsWriteTool reports whether a JSON-RPC message names a write tool. It is for rate limiting, not for access control.
+func (h *Handler) CallsWriteTool(message []byte) bool {
+	var call, params map[string]json.RawMessage // a struct would also match names that differ in case
+	var name string
+	return json.Unmarshal(message, &call) == nil && json.Unmarshal(call["params"], &params) == nil &&
+		json.Unmarshal(params["name"], &name) == nil && h.writes[name]
 }
 
 // Serve answers the JSON-RPC message in the body of r. It returns when the tool, if any, has ended.
