@@ -25,8 +25,7 @@ const DefaultColumnBytes = 256 << 20
 // run that sees any other state, older or newer, first locks the set and rereads the records that differ
 // through its Reader.
 //
-// Users with restricted access share the same set. The records visible to each are computed once per state
-// and cached for the last [maxVisibilityEntries] users.
+// Users with restricted access share the same set. A [visibilityCache] tracks the records visible to each.
 //
 // # Memory
 //
@@ -62,6 +61,7 @@ type ColumnStats struct {
 	Runs          int64 // reports run, including failed ones
 	Scans         int64 // full scans of an entity
 	RecordsReread int64 // records reread because they changed
+	AccessChecks  int64 // records checked against a user's permissions
 }
 
 // Stats returns the current cache statistics.
@@ -71,6 +71,7 @@ func (c *Columns) Stats() ColumnStats {
 	st := ColumnStats{Runs: c.runs.Load(), Scans: c.scans.Load(), RecordsReread: c.recordsReread.Load()}
 	for _, s := range c.sets {
 		st.Bytes += s.bytes.Load()
+		st.AccessChecks += s.visibility.checks.Load()
 	}
 	return st
 }
@@ -183,7 +184,7 @@ type columnSet struct {
 	owner    *Columns
 	entity   crm.EntityID
 	lastUsed atomic.Int64 // value of Columns.clock when the set was last used
-	bytes    atomic.Int64 // size of tables, readable without mu; 0 if tables is nil
+	bytes    atomic.Int64 // size of tables and visibility, readable without mu; 0 if tables is nil
 	scanning atomic.Bool  // columns are being loaded
 
 	scansBeforeLoad atomic.Int64 // counts down from scansAfterEviction
@@ -236,7 +237,7 @@ func (s *columnSet) useVisible(ctx context.Context, rd *Reader, needs []report.N
 		ts = ts.VisibleOnly(visible)
 	}
 	err := fn(ts)
-	s.bytes.Store(int64(s.tables.Bytes())) // fn may have cached sort keys or texts
+	s.measure() // fn may have cached sort keys or texts
 	return err
 }
 
@@ -291,9 +292,11 @@ func (s *columnSet) refresh(ctx context.Context, rd *Reader, state readerState, 
 		return err
 	}
 	s.tables, s.loadedState = ts, state
-	s.bytes.Store(int64(ts.Bytes()))
+	s.measure()
 	return nil
 }
+
+func (s *columnSet) measure() { s.bytes.Store(int64(s.tables.Bytes()) + s.visibility.bytes.Load()) }
 
 // releaseTables drops the tables and sets the size to 0.
 func (s *columnSet) releaseTables() {

@@ -56,7 +56,7 @@ func (l *lister) collect(p plan) error {
 	def := &report.List{Entity: l.q.Entity, Where: l.q.Where, Order: l.order.terms(), IDDesc: l.order.idDesc,
 		After: l.from, Offset: l.q.Offset, Limit: l.pageSize + 1}
 	c, needs := r.columns.cache, def.Needs()
-	if slices.ContainsFunc(needs, isUnfitForLists) {
+	if slices.ContainsFunc(needs, isUnfitForLists) || slices.ContainsFunc(needs, l.scansForVisibility) {
 		return l.collectByPlan(p)
 	}
 	s := c.setFor(l.q.Entity.ID)
@@ -74,6 +74,11 @@ func (l *lister) collect(p plan) error {
 // isUnfitForLists reports whether a column would be too large, or could not decide a filter.
 func isUnfitForLists(n report.Need) bool {
 	return n.Field != nil && (n.Field.IsLongText() || n.Field.Kind.Opaque())
+}
+
+// scansForVisibility reports whether finding the visible rows of a column would read all records of its entity.
+func (l *lister) scansForVisibility(n report.Need) bool {
+	return !l.r.ShowsAll(n.Entity.ID) && !l.r.scope.DecidesFromInputs(n.Entity)
 }
 
 // collectFromColumns selects the page in the columns, and reads only its records.

@@ -177,7 +177,8 @@ func (s *Scope) isActor(ref crm.RecordRef) bool {
 	return !s.user.IsZero() && ref.ID == s.user && ref.Entity == s.view.Schema().Entity("user").ID
 }
 
-// CanRead reports whether the actor can read the record and everything that it refers to.
+// CanRead reports whether the actor can read the record and everything that it refers to. Its results are cached, so
+// whatever it reads must be covered by [InputsOf] or the [Fingerprint].
 func (s *Scope) CanRead(r Row) (bool, error) {
 	ok, err := s.may(Read, r)
 	if !ok || err != nil {
@@ -214,37 +215,6 @@ func (s *Scope) DependsOn(r *crm.Record) bool {
 		return row.Link(field.User) == s.user || s.team != "" && row.Text(field.Team) == s.team
 	}
 	return e.ID == crm.EntityPermission || e.Name == "user"
-}
-
-// VisibilityDependsOn reports whether changing a record of the entity changedEntityID can affect which
-// records of entity e are visible.
-func (s *Scope) VisibilityDependsOn(e, changedEntityID crm.EntityID) bool {
-	schema := s.view.Schema()
-	changedEntity := schema.EntityByID(changedEntityID)
-	if s.grants[e].referenceSpec != nil || s.grants[e].inherited || changedEntity == nil {
-		return true
-	}
-	switch changedEntityID {
-	case crm.EntityPermission, crm.EntitySite, crm.EntityTerritory:
-		return true
-	}
-	if changedEntity.Name == "user" || changedEntity.Name == "share" {
-		return true
-	}
-	def := schema.EntityByID(e)
-	if def.Name == "activity" && changedEntity.Name == "case" { // see ownsCaseOf
-		return true
-	}
-	for range maxAncestors {
-		f := def.Field(def.Parent)
-		if f == nil {
-			return false
-		}
-		if def = schema.Entity(f.Target); def.ID == changedEntityID {
-			return true
-		}
-	}
-	return true
 }
 
 // HidesFields reports whether any field of the entity is hidden.

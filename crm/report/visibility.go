@@ -1,6 +1,7 @@
 package report
 
 import (
+	"math/bits"
 	"slices"
 	"sync/atomic"
 
@@ -19,6 +20,37 @@ func (ts *Tables) SetVisible(visibility Visibility, e crm.EntityID, id crm.Recor
 		visibility[e] = extend(visibility[e], len(t.ids))
 		visibility[e][row] = ok
 	}
+}
+
+// A RowSet is a set of rows of one entity, at one bit per row. The zero value is empty.
+type RowSet []uint64
+
+// Set adds or removes a row. It ignores row 0, which means "no record".
+func (s *RowSet) Set(row uint32, member bool) {
+	switch word, bit := int(row/64), uint64(1)<<(row%64); {
+	case member && row != 0:
+		*s = extend(*s, word+1)
+		(*s)[word] |= bit
+	case word < len(*s):
+		(*s)[word] &^= bit
+	}
+}
+
+// Bytes returns the size of the set in bytes.
+func (s RowSet) Bytes() int { return 8 * len(s) }
+
+// RowOf returns the row of a record, which never changes, or 0 if it has none. Extend must have added the entity.
+func (ts *Tables) RowOf(e crm.EntityID, id crm.RecordID) uint32 { return ts.tables[e].rows[id] }
+
+// VisibleRows converts rows to an element of a Visibility, with one entry for each row of the entity.
+func (ts *Tables) VisibleRows(e crm.EntityID, rows RowSet) []bool {
+	visible := make([]bool, len(ts.tables[e].ids))
+	for i, word := range rows {
+		for ; word != 0; word &= word - 1 {
+			visible[64*i+bits.TrailingZeros64(word)] = true
+		}
+	}
+	return visible
 }
 
 // VisibleOnly returns a view of the Tables restricted to the visible records. The view belongs to one goroutine and
