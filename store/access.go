@@ -80,17 +80,6 @@ func (r *Reader) TerritoryLimit() access.TerritoryLimit { return r.limit }
 // BreakGlass returns the break-glass grant that gives the actor an extra role, or nil if there is none.
 func (r *Reader) BreakGlass() *crm.Record { return r.breakGlass }
 
-func (r *Reader) breakGlassID() crm.RecordID {
-	if r.breakGlass == nil {
-		return crm.RecordID{}
-	}
-	return r.breakGlass.ID
-}
-
-// maxCoverageScan limits the pending records that siteHoldsAllRecords scans. If there are more, access is
-// checked per record.
-const maxCoverageScan = 1000
-
 // siteHoldsAllRecords reports whether the actor's site holds the territories of all records on this node,
 // in which case per-record territory checks can be skipped.
 func (r *Reader) siteHoldsAllRecords(scope *access.Scope) bool {
@@ -106,16 +95,10 @@ func (r *Reader) siteHoldsAllRecords(scope *access.Scope) bool {
 	if r.overlay == nil {
 		return true
 	}
-	n := 0
-	for rec, err := range r.overlay.overlayRecords(nil) {
-		if n++; err != nil || n > maxCoverageScan {
-			return false
-		}
-		if !holds(rec.Territory) {
-			return false
-		}
-	}
-	return true
+	var pending []crm.TerritoryID
+	var unreadable bool
+	withOverlaySummary(r, func(s *overlaySummary) { pending, unreadable = slices.Collect(maps.Keys(s.territories)), s.unreadable })
+	return !unreadable && !slices.ContainsFunc(pending, func(t crm.TerritoryID) bool { return !holds(t) })
 }
 
 // ShowsAll reports whether the Reader shows every record of the entity.

@@ -1,16 +1,14 @@
 package store
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Count returns the number of live records of the entity. It adjusts the base's stored count for each
-// record with pending edits, at about 0.1 µs each. If the Reader hides some records, it checks every
-// record instead.
+// Count returns the number of live records of the entity. Its cost does not grow with the number of records or
+// pending edits, unless the Reader hides some records. It then checks every record.
 func (r *Reader) Count(e crm.EntityID) (int, error) {
 	if !r.ShowsAll(e) {
 		return r.mergeRecords(e, false, nil).countVisible(0)
@@ -19,19 +17,7 @@ func (r *Reader) Count(e crm.EntityID) (int, error) {
 	if r.overlay == nil || err != nil {
 		return n, err
 	}
-	live := r.base.liveBucket(e)
-	var newest []byte
-	if live != nil {
-		newest, _ = live.Cursor().Last()
-	}
-	for k, deleted := range r.overlay.overlayKeysWithPrefix(entityKey(e)) {
-		if !deleted {
-			n++
-		}
-		if bytes.Compare(k.ID[:], newest) <= 0 && live.Has(k.ID[:]) {
-			n--
-		}
-	}
+	withOverlaySummary(r, func(s *overlaySummary) { n += s.added[e] })
 	return n, nil
 }
 

@@ -55,6 +55,15 @@ func (t *transaction) fileVersion() fileVersion {
 	return fileVersion{t.f, l.epoch, t.kv.ID()}
 }
 
+// startVersion returns the committed state of the file at which a transaction began, even if it is writable.
+func (t *transaction) startVersion() fileVersion {
+	v := t.fileVersion()
+	if t.Writable() {
+		v.commit--
+	}
+	return v
+}
+
 func (l *changeLog) add(commit int, keys []RecordKey) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -19,6 +19,7 @@ type journalMemos struct {
 	identity   memo[Identity]
 	depth      memo[Depth]
 	hasOverlay memo[bool]
+	summary    overlaySummary
 }
 
 // OpenJournal opens the journal file at path and creates it if there is none.

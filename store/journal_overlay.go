@@ -176,24 +176,9 @@ func (tx *JournalTx) hasOverlay(k RecordKey) bool {
 // transaction while iterating.
 func (tx *JournalTx) OverlayKeys() iter.Seq[RecordKey] {
 	return func(yield func(RecordKey) bool) {
-		for k := range tx.overlayKeysWithPrefix(nil) {
-			if !yield(k) {
-				return
-			}
-		}
-	}
-}
-
-// overlayKeysWithPrefix yields each overlay key that begins with prefix, and whether its record is
-// deleted.
-func (tx *JournalTx) overlayKeysWithPrefix(prefix []byte) iter.Seq2[RecordKey, bool] {
-	return func(yield func(RecordKey, bool) bool) {
-		c := newRowCursor(rowSource{bucket: tx.topBucket(bucketOverlay)}, prefixRange(prefix), false)
-		for ; len(c.key) == recordKeySize; c.next() {
-			deleted := len(c.value) > checksum.Size && crm.IsEncodedTombstone(c.value[checksum.Size:])
-			if !yield(recordKeyAt(c.key), deleted) {
-				return
-			}
+		c := newRowCursor(rowSource{bucket: tx.topBucket(bucketOverlay)}, prefixRange(nil), false)
+		for len(c.key) == recordKeySize && yield(recordKeyAt(c.key)) {
+			c.next()
 		}
 	}
 }
