@@ -118,8 +118,7 @@ func (o *outage) queueEdits(ctx context.Context) error {
 	}
 	began := time.Now()
 	if err := o.runConcurrently(ctx, o.backlog, func(ctx context.Context, _ int) error {
-		_, err := o.member.Replica().Commit(ctx, o.randomEdit())
-		return err
+		return o.editAtBranch(ctx)
 	}); err != nil {
 		return err
 	}
@@ -154,6 +153,25 @@ func (o *outage) runConcurrently(ctx context.Context, n int, do func(context.Con
 	}
 	wg.Wait()
 	return context.Cause(ctx)
+}
+
+// editAtBranch commits a random edit. Like a user, it first reads the record that it changes: an update without a
+// record version conflicts with the current value and creates a review item.
+func (o *outage) editAtBranch(ctx context.Context) error {
+	branch, edit := o.member.Replica(), o.randomEdit()
+	_, err := branch.Read(ctx, crm.Consistency{}, func(r *store.Reader) error {
+		rec, err := r.Record(edit.Ops[0].Entity, edit.Ops[0].Record)
+		if rec != nil {
+			for i := range edit.Ops {
+				edit.Ops[i].BaseVersion = r.Version(rec)
+			}
+		}
+		return err
+	})
+	if err == nil {
+		_, err = branch.Commit(ctx, edit)
+	}
+	return err
 }
 
 // randomEdit returns a typical branch edit: 30% create an activity, and the rest update a contact.
@@ -270,7 +288,7 @@ func (o *outage) runUntilCaughtUp(ctx context.Context) (d catchUpResult, err err
 	r := o.member.Replica()
 	began, cpuUsed := time.Now(), cpuTime()
 	startClient(&d.reads, readEvery, o.read)
-	startClient(&d.writes, writeEvery, func(ctx context.Context) error { _, err := r.Commit(ctx, o.randomEdit()); return err })
+	startClient(&d.writes, writeEvery, o.editAtBranch)
 	err = awaitStatus(ctx, r, func(s replica.Status) bool { return int(s.CommittedSeq) >= o.backlog })
 	d.took, d.cpuUsed = time.Since(began), cpuTime()-cpuUsed
 	close(stop)
