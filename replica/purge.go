@@ -238,11 +238,16 @@ func redactionReasons(tx *store.Tx, e store.Entry) (orphan, hasErasedData bool, 
 	if err != nil {
 		return false, false, fmt.Errorf("journal entry %d: %w", e.Seq, err)
 	}
+	var checked *crm.Op // the result depends only on an op's record
 	for i := range m.Ops {
 		op := &m.Ops[i]
 		if op.Entity == crm.EntityCredential && op.Kind == crm.OpDelete { // a deleted credential always leaves, and the op has no values
 			continue
 		}
+		if checked != nil && checked.Ref() == op.Ref() {
+			continue
+		}
+		checked = op
 		rec, err := tx.Record(op.Entity, op.Record)
 		if err == nil && (rec == nil || rec.Merged()) { // the survivor of a merge has its values
 			rec, err = crm.Survivor(tx.Record, op.Entity, op.Record)

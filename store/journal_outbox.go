@@ -163,9 +163,11 @@ func (tx *JournalTx) Depth() (Depth, error) {
 	if err != nil || d.Entries == 0 {
 		return d, err
 	}
-	e, _, err := tx.firstOutboxEntry(0)
-	d.OldestSavedAtMillis = e.SavedAtMillis
-	return d, err
+	for e, err := range tx.Outbox(0) {
+		d.OldestSavedAtMillis = e.SavedAtMillis
+		return d, err
+	}
+	return d, nil
 }
 
 // Pending returns the number of entries in the outbox.
@@ -240,32 +242,26 @@ func (tx *JournalTx) Confirm(seq crm.Seq, rev crm.Rev) (int, error) {
 // ConfirmAfter is like Confirm for a caller that has already confirmed the entries up to since. Until the next
 // checkpoint, a read from the start of the outbox must step over all of those.
 func (tx *JournalTx) ConfirmAfter(since, seq crm.Seq, rev crm.Rev) (int, error) {
-	n, size, last := 0, 0, since
-	for {
-		e, ok, err := tx.firstOutboxEntry(last) // seeking from the start would rescan every entry already moved
+	var entries []Entry
+	size := 0
+	for e, err := range tx.Outbox(since) {
 		if err != nil {
-			return n, err
+			return 0, err
 		}
-		if !ok || e.Seq > seq {
+		if e.Seq > seq {
 			break
 		}
-		if err := tx.moveToTail(e, rev); err != nil {
-			return n, err
-		}
-		n, size, last = n+1, size+len(e.Bytes), e.Seq
+		entries, size = append(entries, e), size+len(e.Bytes)
 	}
-	if n == 0 {
+	for _, e := range entries {
+		if err := tx.moveToTail(e, rev); err != nil {
+			return 0, err
+		}
+	}
+	if len(entries) == 0 {
 		return 0, nil
 	}
-	return n, tx.addDepth(-n, -size)
-}
-
-// firstOutboxEntry returns the first outbox entry after since.
-func (tx *JournalTx) firstOutboxEntry(since crm.Seq) (Entry, bool, error) {
-	for e, err := range tx.Outbox(since) {
-		return e, err == nil, err
-	}
-	return Entry{}, false, nil
+	return len(entries), tx.addDepth(-len(entries), -size)
 }
 
 func (tx *JournalTx) moveToTail(e Entry, rev crm.Rev) error {
