@@ -16,6 +16,10 @@ const defaultSliceSize = 256
 // stepsPerSlice is how many times a full slice checks for a waiting edit.
 const stepsPerSlice = 32
 
+// slicesPerRebuild limits the pending edits from which a large change rebuilds the overlay, because local edits wait
+// for that. It leaves room for the edits that a busy branch makes while the change is written to the base.
+const slicesPerRebuild = 4
+
 // switchTimeline applies a change that completes a timeline switch, and updates the journal with it.
 func (c *change) switchTimeline() error {
 	err := c.files.withStaleOverlayFlag(func(bool) error {
@@ -72,7 +76,7 @@ func (c *change) rebaseJournal() error {
 
 func (c *change) newIncrementalRebase() *rebase.Incremental {
 	changed := rebase.Change{Keys: c.changedKeys, DecidedSeq: c.batch.DecidedSeq, ReapplyAll: c.reapplyAll}
-	return rebase.NewIncremental(changed, c.stepSize())
+	return rebase.NewIncremental(changed, c.stepSize(), slicesPerRebuild*c.cfg.SliceSize)
 }
 
 func (c *change) stepSize() int { return max(1, c.cfg.SliceSize/stepsPerSlice) }

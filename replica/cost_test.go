@@ -49,18 +49,24 @@ func openModel(t *testing.T, n int) *model {
 	return x
 }
 
+func (x *model) reopenJournal(o store.Options) {
+	err := x.r.files.journal.Close()
+	if err == nil {
+		x.r.files.journal, err = store.OpenJournal(x.r.files.journal.Path(), o)
+	}
+	if err != nil {
+		x.Fatal(err)
+	}
+}
+
 func TestCost_OfAnEdit(t *testing.T) {
 	x := openModel(t, 1)
 	var commits []store.CommitStats
 	syncs := 0
-	err := x.r.files.journal.Close()
-	if err == nil {
-		x.r.files.journal, err = store.OpenJournal(x.r.files.journal.Path(), store.Options{OnCommit: func(s store.CommitStats) { commits = append(commits, s) },
-			Disk: &store.Disk{Sync: func(string) error { syncs++; return nil }}})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	x.reopenJournal(store.Options{
+		OnCommit: func(s store.CommitStats) { commits = append(commits, s) },
+		Disk:     &store.Disk{Sync: func(string) error { syncs++; return nil }},
+	})
 	commit := func() {
 		if _, err := x.r.Commit(t.Context(), logCall("account 0")); err != nil {
 			t.Fatal(err)
@@ -100,6 +106,40 @@ func TestCost_ARebaseYieldsToLocalEdits(t *testing.T) {
 		t.Errorf("%d transactions left %d edits", n, x.r.Status().Outbox.Entries)
 	}
 	x.wantSameAsFullRebase(t)
+}
+
+// The batch that ends a backlog does little more than move the edits to the tail.
+func TestCost_OfConfirmingABacklog(t *testing.T) {
+	const decided, pending = 150, 1
+	for name, edit := range map[string]func(x *model, i int) crm.Op{
+		"many records": func(*model, int) crm.Op { return logCall("account 0").Ops[0] },
+		"one record": func(x *model, i int) crm.Op {
+			seen := x.version(catalog.Account, id("account 0"))
+			return patch(catalog.Account, "account 0", seen, text(accDescription, fmt.Sprint("draft ", i)))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x := openModel(t, 0)
+			x.r.cfg.SliceSize = 32
+			for i := range decided + pending {
+				if _, err := x.r.Commit(t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: []crm.Op{edit(x, i)}}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			x.push(t, decided)
+			extraBytes := -int(x.r.Status().Outbox.Bytes)
+			x.reopenJournal(store.Options{OnCommit: func(s store.CommitStats) { extraBytes += int(s.LogBytes) }})
+			if err := (&pull{applier: x.r.applier}).handleBatch(x.feed.next()); err != nil {
+				t.Fatal(err)
+			}
+			left := x.r.Status().Outbox.Entries
+			t.Logf("%d log bytes for each edit besides the edit itself; %d edits left", extraBytes/decided, left)
+			if extraBytes <= 0 || extraBytes > 150*decided || left != pending {
+				t.Errorf("want at most 150 bytes, and %d edits", pending)
+			}
+			x.wantSameAsFullRebase(t)
+		})
+	}
 }
 
 // BenchmarkCommitActivityGroup is like BenchmarkCommitActivity with 64 clients, whose edits share transactions.

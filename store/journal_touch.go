@@ -106,5 +106,13 @@ func (tx *JournalTx) Untouch(seq crm.Seq) ([]RecordKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	return keys, tx.Touch(seq, nil)
+	return keys, tx.replaceTouches(seq, keys, nil)
+}
+
+// UntouchAll reverses Touch for all mutations, without reading them.
+func (tx *JournalTx) UntouchAll() error {
+	if err := tx.clearBucket(bucketTouch); err != nil {
+		return err
+	}
+	return tx.clearBucket(bucketTouched)
 }

@@ -1,6 +1,8 @@
 package rebase
 
 import (
+	"errors"
+
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -16,7 +18,11 @@ import (
 // The size of the steps affects only the cost. Mutations that depend on many changed records would be reapplied by
 // every step, so a step that repeats work makes the next one proportionally larger. The repeated work of all but the
 // last two steps is then linear in the size of the change.
+//
+// If a large change leaves few mutations pending, as at the end of a backlog, the first step instead discards the
+// overlay and all dependency keys at once, and reapplies those mutations. The other steps then only confirm.
 type Incremental struct {
+	maxRebuild int // see NewIncremental
 	minSize    int
 	size       int               // changed records and mutations that the next step starts from
 	changed    []store.RecordKey // dependency keys of the base changes that remain; see AppendChangeKeys
@@ -24,6 +30,7 @@ type Incremental struct {
 	reapplyAll bool    // every pending mutation may be affected
 	visited    crm.Seq // with reapplyAll, the mutations up to this one have been reapplied
 
+	started      bool
 	confirmedSeq crm.Seq                  // the last mutation that a step has confirmed
 	matches      map[store.RecordKey]bool // results of matchesOverlay
 	reapplied    map[crm.Seq]bool         // by any step so far
@@ -40,9 +47,11 @@ type Change struct {
 }
 
 // NewIncremental starts a rebase whose steps begin with size changed records and mutations, unless they repeat work.
-// size must be positive.
-func NewIncremental(c Change, size int) *Incremental {
+// size must be positive. A change of more than maxRebuild records and mutations may rebuild the overlay, from the
+// equivalent of at most maxRebuild small edits.
+func NewIncremental(c Change, size, maxRebuild int) *Incremental {
 	return &Incremental{
+		maxRebuild: maxRebuild,
 		minSize:    size,
 		size:       size,
 		changed:    c.Keys,
@@ -60,6 +69,12 @@ type ConfirmFunc func(since, last crm.Seq) ([][]store.RecordKey, error)
 // full rebase can continue. It calls confirm at most once.
 func (inc *Incremental) Step(rb *Rebaser, confirm ConfirmFunc) (done bool, err error) {
 	rb.decidedSeq = inc.decidedSeq
+	if !inc.started {
+		inc.started = true
+		if err := inc.rebuildIfCheaper(rb); err != nil {
+			return false, err
+		}
+	}
 	changed, budget := inc.takeChanged()
 	decided, err := firstPending(rb.j, inc.confirmedSeq, inc.decidedSeq, budget)
 	if err != nil {
@@ -92,6 +107,47 @@ func (inc *Incremental) Step(rb *Rebaser, confirm ConfirmFunc) (done bool, err e
 		return false, err
 	}
 	return done, inc.recordReapplied(rb.j, inv.invalid)
+}
+
+// rebuildIfCheaper rebuilds the overlay if the change is large and leaves few mutations pending.
+func (inc *Incremental) rebuildIfCheaper(rb *Rebaser) error {
+	if cheaper, err := inc.isRebuildCheaper(rb.j); !cheaper || err != nil {
+		return err
+	}
+	if !rb.j.OverlayIntact() { // discarding a corrupt record would hide the damage
+		return nil
+	}
+	if err := errors.Join(rb.j.ClearOverlay(), rb.j.UntouchAll()); err != nil {
+		return err
+	}
+	inc.changed, inc.reapplyAll = nil, false
+	return rb.reapplyAfter(inc.decidedSeq)
+}
+
+// isRebuildCheaper reports whether the change exceeds maxRebuild, while the mutations that stay pending amount to at
+// most maxRebuild small edits and half of the change.
+func (inc *Incremental) isRebuildCheaper(j *store.JournalTx) (bool, error) {
+	decided, err := firstPending(j, 0, inc.decidedSeq, 2*inc.maxRebuild)
+	changeSize := len(decided)
+	for _, k := range inc.changed {
+		if k.Entity != 0 {
+			changeSize++
+		}
+	}
+	if changeSize <= inc.maxRebuild || err != nil {
+		return false, err
+	}
+	budget := min(inc.maxRebuild, changeSize/2)
+	for e, err := range j.Outbox(inc.decidedSeq) {
+		if err != nil {
+			return false, err
+		}
+		keys, err := j.Touched(e.Seq)
+		if budget -= max(1, len(keys)/keysPerSmallEdit); budget < 0 || err != nil {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // recordReapplied records the mutations that a step has reapplied, and sets the size of the next step.

@@ -92,7 +92,15 @@ func (rb *Rebaser) Rebuild() error {
 			return err
 		}
 	}
-	seqs, err := Pending(rb.j, 0, maxSeq)
+	if err := rb.reapplyAfter(0); err != nil {
+		return err
+	}
+	return rb.MarkCurrent()
+}
+
+// reapplyAfter reapplies the mutations after since, in order.
+func (rb *Rebaser) reapplyAfter(since crm.Seq) error {
+	seqs, err := Pending(rb.j, since, maxSeq)
 	if err != nil {
 		return err
 	}
@@ -101,7 +109,7 @@ func (rb *Rebaser) Rebuild() error {
 			return err
 		}
 	}
-	return rb.MarkCurrent()
+	return nil
 }
 
 // baseState identifies the contents of the base; see metaOverlayBase.
