@@ -13,7 +13,7 @@ import (
 // the SQL databases sort accented letters by their bytes.
 const comparedKeys = 3
 
-// checkLists returns an error unless each list has the same length and first sort keys in all engines.
+// checkLists returns an error unless each list has the same length and first sort keys in SQLite.
 func (k *fixture) checkLists(ctx context.Context) error {
 	account := fmt.Sprintf("account == %q", recordID(catalog.Account, 1))
 	indexed := fmt.Sprintf("industry == %q && territory == %q", industries[0], territoryCode(0))
@@ -43,14 +43,12 @@ func (k *fixture) checkLists(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for name, db := range k.baselines {
-			var got []string
-			if _, err := db.query(ctx, 0, l.sql, func(row []any) { got = append(got, fmt.Sprint(row[l.column])) }, l.args...); err != nil {
-				return err
-			}
-			if n := min(comparedKeys, len(want)); n == 0 || len(got) != len(want) || !slices.Equal(got[:n], want[:n]) {
-				return fmt.Errorf("list of %s where %s: %s returned %q, and Tradepost %q", l.entity, l.filter, name, got, want)
-			}
+		var got []string
+		if _, err := k.sqlite.query(ctx, 0, l.sql, func(row []any) { got = append(got, fmt.Sprint(row[l.column])) }, l.args...); err != nil {
+			return err
+		}
+		if n := min(comparedKeys, len(want)); n == 0 || len(got) != len(want) || !slices.Equal(got[:n], want[:n]) {
+			return fmt.Errorf("list of %s where %s: SQLite returned %q, and Tradepost %q", l.entity, l.filter, got, want)
 		}
 	}
 	return nil

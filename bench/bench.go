@@ -132,7 +132,7 @@ type section struct {
 }
 
 // sections lists all sections in the order of the results page.
-var sections = []section{branchUser, userLists, localOperations, creating, consensus, wanLatency, branch, catchUp, links,
+var sections = []section{branchUser, userLists, sustainedWrites, localOperations, creating, consensus, wanLatency, branch, catchUp, links,
 	growth, fleetGrowth, digestCost, importing, archives, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls,
 	customerAnalyses, forecasts, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, hosting,
 	mirroring, histories, planning}

@@ -61,10 +61,8 @@ func TestQuick(t *testing.T) {
 				}
 			}
 			for _, e := range excerpts {
-				for _, q := range e.quotes {
-					if cells, _ := parsePage(text).find(q.operation, q.clients); cells != nil && firstGroup(q.figure, cells[2]) == "" {
-						t.Errorf("no figure for %q in %q", q.label, cells[2])
-					}
+				if table := e.table(parsePage(text)); strings.Contains(table, "|  |") || strings.Contains(table, "NaN") {
+					t.Errorf("a figure for %s is missing:\n%s", e.file, table)
 				}
 			}
 		})
@@ -92,9 +90,10 @@ func TestPublish_ReplacesOneSection(t *testing.T) {
 		section
 		row
 	}{
-		{consensus, row{operation: opConsensus, clients: 64, ours: "1,111/s, 1.00 ms / 2.00 ms"}},
-		{catchUp, row{operation: opCatchUp, ours: "100,000 edits in 12.5 s: 8,000/s"}},
-		{consensus, row{operation: opConsensus, clients: 64, ours: "2,222/s, 1.00 ms / 2.00 ms", peers: []string{"etcd: 3,333/s, 1.00 ms / 2.00 ms"}}},
+		{sustainedWrites, row{operation: opCommitHTTP, clients: 64, ours: "1,111/s", peers: []string{"etcd: 1,111/s"}}},
+		{localOperations, row{operation: opListIndexed, clients: 1, ours: "2,000/s, 500 µs / 2.00 ms", budget: "≥ 5", goal: "≥ 9",
+			peers: []string{"PostgreSQL: 100/s, 10.0 ms / 20.0 ms", "SQLite: 500/s, 2.00 ms / 3.00 ms"}}},
+		{sustainedWrites, row{operation: opCommitHTTP, clients: 64, ours: "2,222/s", peers: []string{"etcd: 3,333/s"}}},
 	} {
 		if err := (&bench{rows: []row{step.row}}).publish(root, step.section); err != nil {
 			t.Fatal(err)
@@ -102,9 +101,13 @@ func TestPublish_ReplacesOneSection(t *testing.T) {
 	}
 	for _, file := range []string{pagePath, "README.md"} {
 		text := readFile(t, root, file)
-		if !strings.Contains(text, "| 2,222/s | etcd 3,333/s |") || !strings.Contains(text, "| 12.5 s |") || strings.Contains(text, "1,111") {
+		const loss, win = "| 2,222/s | etcd: 3,333/s | 1.50× slower |", "| 500 µs | SQLite: 2.00 ms | 4.00× faster |"
+		if !strings.Contains(text, loss) || !strings.Contains(text, win) || strings.Contains(text, "1,111") {
 			t.Errorf("%s does not have exactly the latest figures of both sections:\n%s", file, text)
 		}
+	}
+	if text := readFile(t, root, pagePath); !strings.Contains(text, "(#reads-reports-and-writes-at-a-replica) | 0 of 1 |") {
+		t.Errorf("the contents do not count the missed figure:\n%s", text)
 	}
 }
 

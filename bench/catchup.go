@@ -223,7 +223,15 @@ func (o *outage) reconnect(ctx context.Context) error {
 	if err := errors.Join(err, stop()); err != nil {
 		return err
 	}
+	if err := o.cluster.close(); err != nil { // leaves the machine to the next measurement
+		return err
+	}
+	masters, err := o.measureMastersRate(ctx)
+	if err != nil {
+		return err
+	}
 	edits := float64(o.backlog)
+	ratio := edits / d.took.Seconds() / masters.rate
 	share := edits / float64(fullOptions().backlog)
 	within := func(p99, worst time.Duration) (string, bool) {
 		return fmt.Sprintf("p99 ≤ %s, worst ≤ %s", formatDuration(p99), formatDuration(worst)), d.writes.p99 <= p99 && d.writes.worst <= worst
@@ -236,8 +244,8 @@ func (o *outage) reconnect(ctx context.Context) error {
 	for _, r := range []row{
 		atMost(row{operation: opReopen, ours: fmt.Sprintf("%s edits in %s", formatThousands(edits), formatDuration(openTime))},
 			openTime, scaled(3*time.Second, share), scaled(time.Second, share), formatDuration),
-		atMost(row{operation: opCatchUp, ours: throughput},
-			d.took, scaled(30*time.Second, share), scaled(10*time.Second, share), formatDuration),
+		atLeast(row{operation: opCatchUp, ours: throughput, peers: []string{busyMasters + ": " + masters.String()}, ratio: formatNumber(ratio)},
+			ratio, 0.7, 1, timesPeer(busyMasters)),
 		{operation: opCatchUpRead, clients: 1, ours: d.reads.String()},
 		writes,
 	} {

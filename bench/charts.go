@@ -18,6 +18,7 @@ var (
 	readChart      = chart{"reads.svg", "Reads, p50 in microseconds (lower is better)"}
 	reportChart    = chart{"reports.svg", "Reports, p50 in milliseconds (lower is better)"}
 	writeChart     = chart{"writes.svg", "Durable local writes per second (higher is better)"}
+	sustainedChart = chart{"sustained.svg", "Sustained writes per second, 64 clients (higher is better)"}
 	growthChart    = chart{"growth.svg", "Cost relative to the smallest size (lower is better)"}
 	fleetChart     = chart{"replicas.svg", "Milliseconds until every replica has an edit, p50"}
 	consensusChart = chart{"consensus.svg", "Writes per second through three nodes (higher is better)"}
@@ -34,12 +35,17 @@ func (b *bench) plotComparison(operation string, clients int, engine string, m m
 		opRevenue:       "revenue",
 		opMonth:         "one month",
 		opPipeline:      "pipeline",
+		opSaveInProcess: "branch, in process",
+		opSaveHTTP:      "branch, over TCP",
+		opCommitHTTP:    "three nodes, over TCP",
 	}
 	switch operation {
 	case opPoint, opListIndexed, opListUnindexed, opList, opPage:
 		b.plot(readChart, labels[operation], engine, m.p50.Seconds()*1e6)
 	case opRevenue, opMonth, opPipeline:
 		b.plot(reportChart, labels[operation], engine, m.p50.Seconds()*1e3)
+	case opSaveInProcess, opSaveHTTP, opCommitHTTP:
+		b.plot(sustainedChart, labels[operation], engine, m.rate)
 	case opCommit:
 		b.plot(writeChart, fmt.Sprint("clients: ", clients), engine, m.rate)
 	case opConsensus:

@@ -28,10 +28,11 @@ const headOffice = "head-office"
 // A cluster runs masters and replicas in this process, each in its own directory. They are initialized and
 // joined in the same way as standalone nodes.
 type cluster struct {
-	dir       string
-	wan       *simnet.Network // the simulated WAN, or nil to use loopback TCP
-	serveHTTP bool            // the nodes serve the HTTP API on loopback TCP, and keep an audit log
-	members   []*member
+	dir         string
+	wan         *simnet.Network // the simulated WAN, or nil to use loopback TCP
+	serveHTTP   bool            // the nodes serve the HTTP API on loopback TCP, and keep an audit log
+	noRateLimit bool            // for one user who sends requests back to back
+	members     []*member
 }
 
 // A member is a running node.
@@ -67,6 +68,9 @@ func (c *cluster) settings(name string) (s config.Settings, err error) {
 	s.ReadQuota.Records = 1_000_000       // reads are still counted, but a benchmark pages through more than a person does
 	s.EgressAllow = []string{"127.0.0.1"} // for mail servers
 	s.Listen = config.Addresses{Sync: name + ":7400", Raft: name + ":7401", HTTP: "127.0.0.1:0"}
+	if c.noRateLimit {
+		s.RateLimit = 0
+	}
 	if c.wan != nil {
 		return s, nil
 	}

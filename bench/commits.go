@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	mathrand "math/rand/v2"
 	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/replica"
 )
 
 const opCommit = "local durable write of an activity of 250 B"
@@ -20,25 +22,42 @@ func (k *fixture) measureCommits(ctx context.Context) error {
 	if !k.selected(opCommit) {
 		return nil
 	}
-	runTradepost := func(ctx context.Context, _ int) error {
-		_, err := k.branch.Commit(ctx, newActivity(k.bigAccount(), activityBody))
-		return err
+	engines := []engine{activitySaver(k.branch), activityInserter(sqliteDB, k.sqlite)}
+	if k.postgres != nil {
+		engines = append(engines, activityInserter(postgres, k.postgres))
+		k.note("the writes call Tradepost in process but PostgreSQL over a Unix socket, in short rounds; see %q for equal terms", sustainedWrites.title)
 	}
-	var lastID atomic.Int64
-	lastID.Store(10_000_000)
-	runBaseline := func(ctx context.Context, p baselineDB, client int) error {
-		const subject, at = "quarterly renewal pricing question", "2026-01-31T10:00:00Z"
-		id, accountID := lastID.Add(1), k.bigAccount()
-		return p.exec(ctx, client, insertSQL, id, accountID, 17, 4711, "call", subject, activityBody, 1, at, 0)
-	}
-	want := ratioBudget(postgres, 0.7, 1.2)
+	want := ratioBudget(postgres, 0.7, 1.5)
 	for _, clients := range []int{1, 16, 64} {
-		if err := k.compareAndReport(ctx, opCommit, clients, want, k.engines(runTradepost, runBaseline)...); err != nil {
+		if err := k.compareAndReport(ctx, opCommit, clients, want, engines...); err != nil {
 			return err
 		}
 	}
 	k.note("the branch's outbox held %d edits after the local writes; none was committed by a master", k.branch.Status().Outbox.Entries)
 	return nil
+}
+
+// activitySaver returns an engine that saves activities at a branch.
+func activitySaver(branch *replica.Replica) engine {
+	return engine{ours, func(ctx context.Context, _ int) error {
+		_, err := branch.Commit(ctx, newActivity(1+mathrand.IntN(bigAccounts), activityBody))
+		return err
+	}}
+}
+
+// activityInserter returns an engine that inserts the same activities into a database. A database can have only one.
+func activityInserter(name string, db baselineDB) engine {
+	var lastID atomic.Int64
+	lastID.Store(10_000_000)
+	insert := insertSQL
+	if name == postgres {
+		insert = numberPlaceholders(insert)
+	}
+	return engine{name, func(ctx context.Context, client int) error {
+		const subject, at = "quarterly renewal pricing question", "2026-01-31T10:00:00Z"
+		id, accountID := lastID.Add(1), 1+mathrand.IntN(bigAccounts)
+		return db.exec(ctx, client, insert, id, accountID, 17, 4711, "call", subject, activityBody, 1, at, 0)
+	}}
 }
 
 // newActivity returns a request that creates an activity for an account in the data set. The fields other

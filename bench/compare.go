@@ -30,6 +30,7 @@ const (
 	postgres    = "PostgreSQL"
 	duckDB      = "DuckDB"
 	etcd        = "etcd"
+	busyMasters = "masters with 64 clients"
 	bareHandler = "bare handler"
 	noAudit     = "no audit log"
 	unencrypted = "unencrypted"
@@ -91,10 +92,10 @@ func (b *bench) compare(ctx context.Context, operation string, clients int, engi
 	return r, nil
 }
 
-// lengthenRounds makes the section's later rounds long enough that each includes the cost of checkpoints. Otherwise
-// the result depends on which engine's turn it is when one begins.
-func (b *bench) lengthenRounds() {
-	b.roundDuration *= 4
+// lengthenRounds multiplies the length of the section's later rounds. In short rounds of writes, the result depends on
+// which engine's turn it is when a checkpoint begins.
+func (b *bench) lengthenRounds(factor int) {
+	b.roundDuration *= time.Duration(factor)
 	b.note("rounds in this section last %s", formatDuration(b.roundDuration))
 }
 
@@ -222,7 +223,7 @@ func latencyBudget(required, goal time.Duration) budget {
 func ratioBudget(peer string, required, goal float64) budget {
 	return func(out row, r result) row {
 		ratio, ran := r.ratios[peer]
-		out = atLeast(out, ratio, required, goal, func(v float64) string { return fmt.Sprintf("%.2g × %s", v, peer) })
+		out = atLeast(out, ratio, required, goal, timesPeer(peer))
 		if goal == 0 {
 			out.goal = ""
 		}

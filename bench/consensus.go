@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/master"
@@ -24,14 +25,8 @@ func (b *bench) measureConsensus(ctx context.Context) (err error) {
 	}
 	c := &cluster{dir: dir}
 	defer func() { err = errors.Join(err, c.close()) }()
-	if err := c.startMasters(ctx, 3, localHost); err != nil {
-		return err
-	}
-	leader, err := c.leader(ctx)
+	leader, err := c.startThreeMasters(ctx)
 	if err != nil {
-		return err
-	}
-	if _, err := fill(ctx, leader, smallData().linkTargets(true)); err != nil {
 		return err
 	}
 	follower := c.members[slices.IndexFunc(c.members, func(m *member) bool { return m.Master() != leader })].Master()
@@ -40,7 +35,7 @@ func (b *bench) measureConsensus(ctx context.Context) (err error) {
 	}
 	engines := []engine{activityWriter(leader)}
 	peer, err := startEtcd(ctx, dir)
-	if err := b.skipIfMissing(err, etcd, "etcd from conda-forge or etcd-server from Debian"); err != nil {
+	if err := b.skipIfMissing(err, etcd, etcdPackage); err != nil {
 		return err
 	}
 	if peer != nil {
@@ -50,17 +45,42 @@ func (b *bench) measureConsensus(ctx context.Context) (err error) {
 			"The masters run in the benchmark's process and are called directly.",
 			peer.version)
 	}
-	b.lengthenRounds()
+	b.lengthenRounds(4)
 	for _, clients := range []int{1, 16, 64} {
 		var want budget
 		if clients == 64 {
-			want = ratioBudget(etcd, 0.6, 1.2)
+			want = ratioBudget(etcd, 0.8, 1.2)
 		}
 		if err := b.compareAndReport(ctx, opConsensus, clients, want, engines...); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// startThreeMasters starts three masters with the records that activities link to, and returns the leader.
+func (c *cluster) startThreeMasters(ctx context.Context) (*master.Master, error) {
+	if err := c.startMasters(ctx, 3, localHost); err != nil {
+		return nil, err
+	}
+	leader, err := c.leader(ctx)
+	if err == nil {
+		_, err = fill(ctx, leader, smallData().linkTargets(true))
+	}
+	return leader, err
+}
+
+// measureMastersRate measures opConsensus with 64 clients on new masters, without a peer.
+func (b *bench) measureMastersRate(ctx context.Context) (_ measurement, err error) {
+	c := &cluster{dir: filepath.Join(b.dir, "masters")}
+	defer func() { err = errors.Join(err, c.close()) }()
+	leader, err := c.startThreeMasters(ctx)
+	if err != nil {
+		return measurement{}, err
+	}
+	b.lengthenRounds(4)
+	r, err := b.compare(ctx, opConsensus, writeClients, activityWriter(leader))
+	return r.measurements[ours], err
 }
 
 func activityWriter(m *master.Master) engine {

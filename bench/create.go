@@ -30,21 +30,16 @@ func (b *bench) measureCreates(ctx context.Context) (err error) {
 	single, other := &cluster{dir: filepath.Join(dir, "single"), serveHTTP: true}, &cluster{dir: filepath.Join(dir, "other"), serveHTTP: true}
 	defer func() { err = errors.Join(err, single.close(), other.close()) }()
 	d := smallData()
-	if err := errors.Join(single.startLoadedMaster(ctx, nil, d), other.startLoadedMaster(ctx, nil, d)); err != nil {
-		return err
-	}
-	if _, err := other.startBranch(ctx, siteName, nil); err != nil {
-		return err
-	}
-	if err := other.members[0].stop(); err != nil {
+	offline, err := other.startOfflineBranch(ctx, d)
+	if err := errors.Join(err, single.startLoadedMaster(ctx, nil, d)); err != nil {
 		return err
 	}
 	atMaster, err1 := single.members[0].client()
-	atBranch, err2 := other.members[1].client()
+	atBranch, err2 := offline.client()
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	b.lengthenRounds()
+	b.lengthenRounds(4)
 	want := func(out row, r result) row {
 		times := 1 / r.ratios[siteName]
 		return atMost(out, times, 1.5, 1, func(v float64) string { return fmt.Sprintf("%g × the branch's time", v) })
@@ -73,6 +68,17 @@ func (c *cluster) startLoadedMaster(ctx context.Context, h *simnet.Host, d *data
 	}
 	_, err = fill(ctx, m.Master(), d.items(builtinEntities()))
 	return err
+}
+
+// startOfflineBranch starts a branch with the data set, and stops its master.
+func (c *cluster) startOfflineBranch(ctx context.Context, d *data) (*member, error) {
+	if err := c.startLoadedMaster(ctx, nil, d); err != nil {
+		return nil, err
+	}
+	if _, err := c.startBranch(ctx, siteName, nil); err != nil {
+		return nil, err
+	}
+	return c.members[1], c.members[0].stop()
 }
 
 // client returns an administrator's client for the node's HTTP API.

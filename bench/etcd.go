@@ -14,6 +14,8 @@ import (
 	"go.uber.org/zap"
 )
 
+const etcdPackage = "etcd from conda-forge or etcd-server from Debian"
+
 // etcdValue has the size of the activity that Tradepost commits.
 var etcdValue = strings.Repeat(activityBody, 3)[:250]
 

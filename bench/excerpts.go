@@ -2,18 +2,20 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // An excerpt is a table of selected figures. It appears on the results page, and between two markers in a
 // file of the documentation.
 type excerpt struct {
-	title, file string
-	withPeers   bool
-	quotes      []quote
+	file  string
+	table func(page) string // leaves out the figures that the page does not have
 }
 
 const (
@@ -32,75 +34,95 @@ type quote struct {
 var (
 	rateFigure     = regexp.MustCompile(`([\d,]+(?: \w+)?/s)`)
 	durationFigure = regexp.MustCompile(`([\d.]+ [nµm]?s)\b`) // the first duration, which is the p50 of a comparison
-	p99Figure      = regexp.MustCompile(`p99 ([\d.]+ [nµm]?s)\b`)
 	bytesFigure    = regexp.MustCompile(`^([\d.]+ (?:B|MB a day|MiB))(?:[ ;,]|$)`)
 )
 
-var excerpts = []excerpt{
-	{title: "Summary", file: "README.md", withPeers: true, quotes: []quote{
-		{"List at a branch, 80 ms from head office", opUserList + ", round trip 80ms", 1, durationFigure},
-		{"Save at that branch", opUserSave + ", round trip 80ms", 1, durationFigure},
-		{"Filtered, sorted list of 50 accounts", opListIndexed, 1, durationFigure},
-		{"Revenue report over 300,000 order lines", opRevenue, 1, durationFigure},
-		{"The same report, first run", opRevenueCold, 1, durationFigure},
-		{"Durable local write", opCommit, 1, durationFigure},
-		{"Durable local writes, 64 clients", opCommit, 64, rateFigure},
-		{"Writes through three masters, 64 clients", opConsensus, 64, rateFigure},
-		{"Sync 100,000 offline edits over loopback", opCatchUp, 0, durationFigure},
-		{"Local write during that sync, 99th percentile", opCatchUpWrite, 1, p99Figure},
-		{"Edit visible at another branch, 200 ms round trip", opVisible + ", round trip 200ms", 1, durationFigure},
-	}},
-	{title: "Capacity", file: "docs/operations/installation.md", quotes: []quote{
-		{"Edits committed by three masters, one client", opConsensus, 1, rateFigure},
-		{"Edits committed by three masters, 64 clients", opConsensus, 64, rateFigure},
-		{"Edits saved by a replica, one client", opCommit, 1, rateFigure},
-		{"Edits saved by a replica, 64 clients", opCommit, 64, rateFigure},
-		{"Reads by ID over HTTP, 16 clients", opPointHTTP, 16, rateFigure},
-		{"Overview of a large customer, p50", opOverview, 1, durationFigure},
-		{"Search by name, p50", opSearchName, 1, durationFigure},
-		{"Import", opImport, 1, rateFigure},
-		{"Additional memory during an import", opImportMemory, 0, bytesFigure},
-		{"Memory of a node with 500,000 records", opMemory, 0, bytesFigure},
-		{"Memory of that node after reports", opMemoryReports, 0, bytesFigure},
-		{"Restart of that node", opRestart, 0, durationFigure},
-		{"Initial sync of that node over loopback", opBootstrap, 1, durationFigure},
-		{"WAN traffic of an idle replica", opIdle, 0, bytesFigure},
-		{"WAN traffic to a replica for one changed field", opWireField + ", alone", 0, bytesFigure},
-		{"Start of a replica with 100,000 pending edits", opReopen, 0, durationFigure},
-		{"Sync of those edits over loopback", opCatchUp, 0, durationFigure},
-	}},
+var excerpts = []excerpt{{"README.md", page.summaryTable}, {"docs/operations/installation.md", page.capacityTable}}
+
+// summaryQuotes pairs each figure of the summary with a peer that is called in the same way as Tradepost.
+var summaryQuotes = []struct {
+	quote
+	peer string
+}{
+	{quote{"List at a branch, 80 ms from head office", opUserList + ", round trip 80ms", 1, durationFigure}, fromHeadOffice},
+	{quote{"List over HTTP, median of 50 filters and sorts", opListsMedian, 1, durationFigure}, postgres},
+	{quote{"The worst of those lists", opListsWorst, 1, durationFigure}, postgres},
+	{quote{"First list after a start", opFirstList, 1, durationFigure}, postgres},
+	{quote{"Saves at a branch over HTTP, 64 clients", opSaveHTTP, 64, rateFigure}, postgres},
+	{quote{"Commits by three masters over HTTP, 64 clients", opCommitHTTP, 64, rateFigure}, etcd},
+	{quote{"Indexed list, in process", opListIndexed, 1, durationFigure}, sqliteDB},
+	{quote{"Repeated report over 300,000 order lines, in process", opRevenue, 1, durationFigure}, sqliteDB},
+	{quote{"Durable write, in process", opCommit, 1, durationFigure}, sqliteDB},
+	{quote{"Durable writes in process, 64 clients", opSaveInProcess, 64, rateFigure}, sqliteDB},
+	{quote{"Sync of 100,000 offline edits", opCatchUp, 0, rateFigure}, busyMasters},
 }
 
-// table formats the excerpt. It leaves out the figures that the page does not have.
-func (e excerpt) table(p page) string {
-	header := "| Measurement | Result | Date |\n|---|--:|---|\n"
-	if e.withPeers {
-		header = "| Operation | Tradepost | Compared with | Date |\n|---|--:|---|---|\n"
-	}
+var capacityQuotes = []quote{
+	{"Edits committed by three masters, one client", opConsensus, 1, rateFigure},
+	{"Edits committed by three masters, 64 clients", opConsensus, 64, rateFigure},
+	{"Edits saved by a replica, one client", opCommit, 1, rateFigure},
+	{"Edits saved by a replica, 64 clients", opCommit, 64, rateFigure},
+	{"Reads by ID over HTTP, 16 clients", opPointHTTP, 16, rateFigure},
+	{"Overview of a large customer, p50", opOverview, 1, durationFigure},
+	{"Search by name, p50", opSearchName, 1, durationFigure},
+	{"Import", opImport, 1, rateFigure},
+	{"Additional memory during an import", opImportMemory, 0, bytesFigure},
+	{"Memory of a node with 500,000 records", opMemory, 0, bytesFigure},
+	{"Memory of that node after reports", opMemoryReports, 0, bytesFigure},
+	{"Restart of that node", opRestart, 0, durationFigure},
+	{"Initial sync of that node over loopback", opBootstrap, 1, durationFigure},
+	{"WAN traffic of an idle replica", opIdle, 0, bytesFigure},
+	{"WAN traffic to a replica for one changed field", opWireField + ", alone", 0, bytesFigure},
+	{"Start of a replica with 100,000 pending edits", opReopen, 0, durationFigure},
+	{"Sync of those edits over loopback", opCatchUp, 0, durationFigure},
+}
+
+func (p page) summaryTable() string {
 	var w strings.Builder
-	for _, q := range e.quotes {
+	w.WriteString("| Operation | Tradepost | Compared with | Tradepost is | Date |\n|---|--:|---|---|---|\n")
+	for _, q := range summaryQuotes {
 		cells, date := p.find(q.operation, q.clients)
 		if cells == nil {
 			continue
 		}
-		out := []string{q.label, firstGroup(q.figure, cells[2])}
-		if e.withPeers {
-			out = append(out, q.peerFigures(cells[3]))
+		if _, result, ran := strings.Cut(cells[3], q.peer+": "); ran {
+			our, their := firstGroup(q.figure, cells[2]), firstGroup(q.figure, result)
+			fmt.Fprintf(&w, "| %s | %s | %s: %s | %s | %s |\n", q.label, our, q.peer, their, compareSpeeds(our, their), date)
 		}
-		fmt.Fprintf(&w, "| %s | %s |\n", strings.Join(out, " | "), date)
 	}
-	return header + w.String()
+	return w.String()
 }
 
-// peerFigures returns the quoted figure of each peer in a cell.
-func (q quote) peerFigures(cell string) string {
-	var figures []string
-	for peer := range strings.SplitSeq(cell, "<br>") {
-		if name, result, ok := strings.Cut(peer, ": "); ok {
-			figures = append(figures, name+" "+firstGroup(q.figure, result))
+// compareSpeeds says how much faster or slower the first of two rates or durations is.
+func compareSpeeds(our, their string) string {
+	ratio := perSecond(our) / perSecond(their)
+	if ratio < 1 {
+		return formatNumber(1/ratio) + "× slower"
+	}
+	return formatNumber(ratio) + "× faster"
+}
+
+// perSecond converts a figure such as "1,000/s" or "1.00 ms" to operations per second. It returns NaN for other text.
+func perSecond(figure string) float64 {
+	figure = strings.NewReplacer(" ", "", ",", "", "/s", "").Replace(figure)
+	if rate, err := strconv.ParseFloat(figure, 64); err == nil {
+		return rate
+	}
+	if d, err := time.ParseDuration(figure); err == nil {
+		return 1 / d.Seconds()
+	}
+	return math.NaN()
+}
+
+func (p page) capacityTable() string {
+	var w strings.Builder
+	w.WriteString("| Measurement | Result | Date |\n|---|--:|---|\n")
+	for _, q := range capacityQuotes {
+		if cells, date := p.find(q.operation, q.clients); cells != nil {
+			fmt.Fprintf(&w, "| %s | %s | %s |\n", q.label, firstGroup(q.figure, cells[2]), date)
 		}
 	}
-	return strings.Join(figures, ", ")
+	return w.String()
 }
 
 // update replaces the table in the excerpt's file.

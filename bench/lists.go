@@ -56,9 +56,10 @@ func (b *bench) measureUserLists(ctx context.Context) (err error) {
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	c := &listComparison{bench: b, node: &listNode{cluster: cluster{dir: nodeDir, serveHTTP: true}}, editCounts: map[string]int{}}
+	node := &listNode{cluster: cluster{dir: nodeDir, serveHTTP: true, noRateLimit: true}}
+	c := &listComparison{bench: b, node: node, editCounts: map[string]int{}}
 	if c.db, err = newPostgres(ctx, dbDir); err != nil {
-		return b.skipIfMissing(err, "this section", "postgresql-15 from Debian")
+		return b.skipIfMissing(err, "this section", postgresPackage)
 	}
 	defer func() { err = errors.Join(err, c.node.close(), c.db.close()) }()
 	for _, step := range []func(context.Context) error{c.load, c.measureFirst, c.measureNamed, c.measureGenerated, c.measureAfterEdits} {
@@ -90,7 +91,7 @@ func (c *listComparison) load(ctx context.Context) error {
 		"A list has 50 accounts with seven fields and the owner's name. The engines take turns with single requests, and must give the same answers.")
 	c.note("PostgreSQL has the same indexes, fresh statistics and prepared statements. It checks no permissions, keeps no audit log, " +
 		"stores text without case and accents, and has the exchange rates in its statements.")
-	return errors.Join(c.restart(ctx, postgres), c.restart(ctx, ours)) // applies their settings
+	return errors.Join(c.restart(ctx, postgres), c.restart(ctx, ours)) // applies the settings in listSchemaSQL
 }
 
 // edit makes an engine's next edit. Every tenth edit moves an account to the top of the list by employees.
@@ -126,7 +127,7 @@ func (c *listComparison) measureFirst(ctx context.Context) error {
 		return err
 	}
 	out := t.row(opFirstList)
-	out.goal, out.goalMet = "≥ "+timesPostgres(1), t.ratio() >= 1
+	out.goal, out.goalMet = "≥ "+timesPeer(postgres)(1), t.ratio() >= 1
 	c.add(out)
 	c.note("the first list is by converted revenue. Both engines restart before each one; their files stay in the system's cache.")
 	return nil
@@ -222,7 +223,6 @@ func (c *listComparison) time(ctx context.Context, r listRequest, prepare func(c
 		return t, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	c.db.statements[r.sql] = r.sql
 	engines := []engine{
 		{postgres, func(ctx context.Context, n int) error { _, err := c.db.query(ctx, n, r.sql, nil); return err }},
 		{ours, func(ctx context.Context, _ int) error { return c.node.fetch(ctx, r.path) }},
@@ -291,7 +291,5 @@ func (t listTiming) row(operation string) row {
 
 // rowWithTarget returns the row of a request that no index serves.
 func (t listTiming) rowWithTarget(operation string) row {
-	return atLeast(t.row(operation), t.ratio(), 2, 10, timesPostgres)
+	return atLeast(t.row(operation), t.ratio(), 2, 10, timesPeer(postgres))
 }
-
-func timesPostgres(v float64) string { return fmt.Sprintf("%g × %s", v, postgres) }

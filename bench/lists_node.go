@@ -57,7 +57,6 @@ func (n *listNode) start(ctx context.Context) error {
 		return err
 	}
 	n.branch = n.members[1]
-	n.branch.settings.RateLimit = 0 // no user asks for lists back to back; applies from the next restart
 	if admin, err = n.branch.client(); err != nil {
 		return err
 	}

@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"path/filepath"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// localOperations compares the local operations of one replica with SQLite and PostgreSQL.
+// localOperations compares the local operations of one replica with SQLite in process.
 var localOperations = section{
 	name:  "local",
 	title: "Reads, reports and writes at a replica",
@@ -27,10 +28,11 @@ var localOperations = section{
 // A fixture is one replica and the baseline databases, loaded with the same data.
 type fixture struct {
 	*bench
-	branch    *replica.Replica
-	baselines map[string]baselineDB
-	duckDB    *duckDBShell // nil if it is not installed
-	size      sizes
+	branch   *replica.Replica
+	sqlite   *sqlite
+	postgres *postgresServer // only for writes; nil if it is not installed
+	duckDB   *duckDBShell    // nil if it is not installed
+	size     sizes
 }
 
 // sizes holds the row counts that bound the random IDs in requests.
@@ -44,12 +46,21 @@ func (b *bench) measureLocalOperations(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, k.branch.Close()) }()
-	baselines, closeBaselines, err := b.startBaselines(ctx, d)
+	if k.sqlite, err = openSQLite(ctx, filepath.Join(b.dir, "sqlite.db"), d); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, k.sqlite.close()) }()
+	dir, err := b.subdir("postgres")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, closeBaselines()) }()
-	k.baselines = baselines
+	k.postgres, err = startPostgres(ctx, dir, dir, d)
+	if err := b.skipIfMissing(err, postgres, postgresPackage); err != nil {
+		return err
+	}
+	if k.postgres != nil {
+		defer func() { err = errors.Join(err, k.postgres.close()) }()
+	}
 	k.duckDB, err = startDuckDB(ctx, b.dir, d)
 	if err := b.skipIfMissing(err, duckDB, "duckdb-cli from conda-forge"); err != nil {
 		return err
@@ -76,25 +87,14 @@ func (k *fixture) read(ctx context.Context, fn func(*store.Reader) error) error 
 	return err
 }
 
-// engines returns an engine for Tradepost and one for each available baseline database.
+// engines returns an engine for Tradepost and one for SQLite.
 func (k *fixture) engines(runTradepost func(context.Context, int) error, runBaseline func(ctx context.Context, p baselineDB, client int) error) []engine {
-	all := []engine{{ours, runTradepost}}
-	for _, name := range []string{sqliteDB, postgres} {
-		if p := k.baselines[name]; p != nil {
-			all = append(all, engine{name, func(ctx context.Context, client int) error { return runBaseline(ctx, p, client) }})
-		}
-	}
-	return all
+	return []engine{{ours, runTradepost}, {sqliteDB, func(ctx context.Context, client int) error { return runBaseline(ctx, k.sqlite, client) }}}
 }
 
 // reportDBs yields the available databases that run the reports, with their names.
 func (k *fixture) reportDBs(yield func(string, reportDB) bool) {
-	for _, name := range []string{sqliteDB, postgres} {
-		if db := k.baselines[name]; db != nil && !yield(name, db) {
-			return
-		}
-	}
-	if k.duckDB != nil {
+	if yield(sqliteDB, k.sqlite) && k.duckDB != nil {
 		yield(duckDB, k.duckDB)
 	}
 }

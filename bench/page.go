@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -19,7 +20,11 @@ const (
 
 const pageIntro = `# Benchmark results
 
-` + "`make bench`" + ` writes this page; [Benchmarks](../README.md) describes the method. Each section names its date and
+Each row compares Tradepost with a peer on the same machine in the same run: its HTTP API with a server over TCP, and
+its calls in process with SQLite. Times are medians for one client.
+`
+
+const detailsIntro = "`make bench`" + ` writes this page; [Benchmarks](../README.md) describes the method. Each section names its date and
 machine. Compare figures only within a section.
 
 A cell such as "1,000/s, 1 ms / 2 ms" gives the rate and the latency at p50 / p99. Unless a section says otherwise, the
@@ -39,13 +44,12 @@ func parsePage(text string) page {
 	return p
 }
 
-// String formats the whole page.
+// String formats the whole page: a summary that fits on one screen, and then the details.
 func (p page) String() string {
 	var w strings.Builder
-	w.WriteString(pageIntro)
-	for _, e := range excerpts {
-		fmt.Fprintf(&w, "\n## %s\n\n%s", e.title, e.table(p))
-	}
+	fmt.Fprintf(&w, "%s\n%s\n%s", pageIntro, p.summaryTable(), p.summaryCharts())
+	fmt.Fprintf(&w, "\n## Details\n\n%s\n%s", detailsIntro, p.contents())
+	fmt.Fprintf(&w, "\n## Capacity\n\n%s", p.capacityTable())
 	for _, s := range sections {
 		if text, ok := p[s.title]; ok {
 			fmt.Fprintf(&w, "\n## %s\n\n%s\n", s.title, text)
@@ -54,6 +58,46 @@ func (p page) String() string {
 	return w.String()
 }
 
+// summaryCharts shows two charts side by side: the first of the main charts whose sections have been measured.
+func (p page) summaryCharts() string {
+	var images []string
+	for _, c := range []chart{listChart, sustainedChart, userChart} {
+		if slices.ContainsFunc(sections, func(s section) bool { return strings.Contains(p[s.title], "("+c.file+")") }) {
+			images = append(images, fmt.Sprintf("<img src=%q alt=%q width=\"49%%\" align=\"top\">\n", c.file, c.title))
+		}
+	}
+	return strings.Join(images[:min(2, len(images))], "")
+}
+
+var notInAnchor = regexp.MustCompile(`[^a-z0-9 -]`)
+
+// contents links to each measured section, and counts the required figures that it meets.
+func (p page) contents() string {
+	var w strings.Builder
+	w.WriteString("| Section | Required figures met |\n|---|--:|\n")
+	for _, s := range sections {
+		if p[s.title] == "" {
+			continue
+		}
+		var met, missed int
+		for line := range strings.Lines(p[s.title]) {
+			if cells := cellsOf(line); len(cells) > requiredColumn {
+				met += strings.Count(cells[requiredColumn], metPrefix)
+				missed += strings.Count(cells[requiredColumn], notMetPrefix)
+			}
+		}
+		count := "-"
+		if met+missed > 0 {
+			count = fmt.Sprintf("%d of %d", met, met+missed)
+		}
+		anchor := strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(s.title), ""), " ", "-")
+		fmt.Fprintf(&w, "| [%s](#%s) | %s |\n", s.title, anchor, count)
+	}
+	return w.String()
+}
+
+func cellsOf(line string) []string { return strings.Split(strings.Trim(line, "| \n"), " | ") }
+
 var measuredOn = regexp.MustCompile(`^Measured on (\S+)\.`)
 
 // find returns the cells of an operation's row, and the date of its section. If clients is 0, it matches any
@@ -61,7 +105,7 @@ var measuredOn = regexp.MustCompile(`^Measured on (\S+)\.`)
 func (p page) find(operation string, clients int) (cells []string, date string) {
 	for _, s := range sections {
 		for line := range strings.Lines(p[s.title]) {
-			cells := strings.Split(strings.Trim(line, "| \n"), " | ")
+			cells := cellsOf(line)
 			if cells[0] == operation && (clients == 0 || cells[1] == fmt.Sprint(clients)) {
 				return cells, firstGroup(measuredOn, p[s.title])
 			}

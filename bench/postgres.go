@@ -22,6 +22,8 @@ import (
 // postgresBin is the directory of Debian's PostgreSQL 15 binaries.
 const postgresBin = "/usr/lib/postgresql/15/bin"
 
+const postgresPackage = "postgresql-15 from Debian"
+
 // pgClients is the number of connections to open, one per client.
 const pgClients = 64
 
@@ -29,9 +31,8 @@ const pgClients = 64
 type postgresServer struct {
 	dir, port, password string
 
-	server     *exec.Cmd
-	conns      []*pgx.Conn
-	statements map[string]string // maps each SQL statement to its form with numbered placeholders ($1, $2, ...)
+	server *exec.Cmd
+	conns  []*pgx.Conn
 }
 
 // loopback is the host at which a postgresServer accepts TCP connections.
@@ -43,12 +44,6 @@ func startPostgres(ctx context.Context, dir, host string, d *data) (*postgresSer
 	p, err := newPostgres(ctx, dir)
 	if err != nil {
 		return nil, err
-	}
-	for _, text := range []string{
-		pointSQL, listSQL, indexedListSQL, unindexedListSQL, accountSQL, timelineSQL, openOrdersSQL,
-		revenueSQL, monthSQL, pipelineSQL, insertSQL,
-	} {
-		p.statements[text] = numberPlaceholders(text)
 	}
 	if err = p.start(ctx, host, pgClients); err == nil {
 		err = p.load(ctx, schemaSQL, d.tables(), strings.Split(indexSQL, ";"))
@@ -85,7 +80,7 @@ func newPostgres(ctx context.Context, dir string) (*postgresServer, error) {
 	if _, err := os.Stat(filepath.Join(postgresBin, "initdb")); errors.Is(err, fs.ErrNotExist) {
 		return nil, &exec.Error{Name: postgresBin, Err: exec.ErrNotFound}
 	}
-	p := &postgresServer{dir: dir, password: rand.Text(), statements: map[string]string{}}
+	p := &postgresServer{dir: dir, password: rand.Text()}
 	// Only the server's user can enter dir, but any user of the machine can reach the TCP port.
 	if err := os.WriteFile(filepath.Join(dir, "pwfile"), []byte(p.password), 0o644); err != nil {
 		return nil, err
@@ -172,7 +167,7 @@ func (p *postgresServer) load(ctx context.Context, schema string, tables []table
 
 // query fetches rows, and decodes them only if row is not nil.
 func (p *postgresServer) query(ctx context.Context, client int, text string, row func([]any), args ...any) (n int, err error) {
-	rows, err := p.conns[client].Query(ctx, p.statements[text], args...)
+	rows, err := p.conns[client].Query(ctx, text, args...)
 	if err != nil {
 		return 0, err
 	}
@@ -192,7 +187,7 @@ func (p *postgresServer) query(ctx context.Context, client int, text string, row
 }
 
 func (p *postgresServer) exec(ctx context.Context, client int, text string, args ...any) error {
-	_, err := p.conns[client].Exec(ctx, p.statements[text], args...)
+	_, err := p.conns[client].Exec(ctx, text, args...)
 	return err
 }
 
@@ -210,32 +205,4 @@ func (p *postgresServer) close() error {
 	}
 	p.conns, p.server = nil, nil
 	return errors.Join(errs...)
-}
-
-// startBaselines starts and loads the databases that Tradepost is compared with.
-func (b *bench) startBaselines(ctx context.Context, d *data) (map[string]baselineDB, func() error, error) {
-	began := time.Now()
-	s, err := openSQLite(ctx, filepath.Join(b.dir, "sqlite.db"), d)
-	if err != nil {
-		return nil, nil, err
-	}
-	b.note("SQLite loaded %d accounts and their related records in %s", len(d.accounts)-1, formatDuration(time.Since(began)))
-	all := map[string]baselineDB{sqliteDB: s}
-	dir, err := b.subdir("postgres")
-	if err != nil {
-		return nil, nil, errors.Join(err, s.close())
-	}
-	began = time.Now()
-	p, err := startPostgres(ctx, dir, dir, d)
-	switch {
-	case errors.Is(err, exec.ErrNotFound):
-		b.note("PostgreSQL: not installed (no %s)", postgresBin)
-		return all, s.close, nil
-	case err != nil:
-		b.note("PostgreSQL: could not be started: %v", err)
-		return all, s.close, nil
-	}
-	b.note("PostgreSQL started and loaded in %s", formatDuration(time.Since(began)))
-	all[postgres] = p
-	return all, func() error { return errors.Join(s.close(), p.close()) }, nil
 }

@@ -58,7 +58,7 @@ func checkRowCount(n, want int, err error) error {
 
 // measureLists measures lists of 50 records. Filters are parsed every time, as in the API.
 func (k *fixture) measureLists(ctx context.Context) error {
-	want := ratioBudget(bestPeer, 1.2, 3)
+	want := ratioBudget(sqliteDB, 1.2, 3)
 	listQuery := func(entity, sort string, filter func() string) func(context.Context, int) error {
 		return func(ctx context.Context, _ int) error {
 			return k.read(ctx, func(r *store.Reader) error {
@@ -115,7 +115,7 @@ func (k *fixture) measureAccountPage(ctx context.Context) error {
 	runTradepost := func(ctx context.Context, _ int) error {
 		return k.read(ctx, func(r *store.Reader) error { return readAccountPage(r, recordID(catalog.Account, k.bigAccount())) })
 	}
-	return k.compareAndReport(ctx, opPage, 1, ratioBudget(bestPeer, 1.2, 3), k.engines(runTradepost, func(ctx context.Context, p baselineDB, client int) error {
+	return k.compareAndReport(ctx, opPage, 1, ratioBudget(sqliteDB, 1.2, 3), k.engines(runTradepost, func(ctx context.Context, p baselineDB, client int) error {
 		id := k.bigAccount()
 		if n, err := p.query(ctx, client, accountSQL, nil, id); err != nil || n != 1 {
 			return checkRowCount(n, 1, err)

@@ -23,6 +23,11 @@ type row struct {
 
 const tableHeader = "| operation | clients | Tradepost | compared with | ratio | required | goal |\n|---|--:|---|---|--:|---|---|\n"
 
+// requiredColumn is the index of the required figure in tableHeader.
+const requiredColumn = 5
+
+const metPrefix, notMetPrefix = "met: ", "NOT MET: "
+
 // String formats the row as a line of a Markdown table.
 func (r row) String() string {
 	clients := ""
@@ -39,9 +44,9 @@ func verdict(target string, met bool) string {
 	case target == "":
 		return ""
 	case met:
-		return "met: " + target
+		return metPrefix + target
 	}
-	return "NOT MET: " + target
+	return notMetPrefix + target
 }
 
 // atMost returns r with upper limits on its figure v.
@@ -61,6 +66,11 @@ func atLeast(r row, v, required, goal float64, format func(float64) string) row 
 // inUnit returns a function that formats a whole number with a unit.
 func inUnit(unit string) func(float64) string {
 	return func(v float64) string { return formatThousands(v) + " " + unit }
+}
+
+// timesPeer returns a function that formats a multiple of a peer's speed.
+func timesPeer(peer string) func(float64) string {
+	return func(v float64) string { return fmt.Sprintf("%g × %s", v, peer) }
 }
 
 // scaled returns the share of a time limit that applies to a fraction of the full workload.

@@ -39,7 +39,7 @@ CREATE INDEX orders_date ON orders(order_date);
 CREATE INDEX lines_order ON order_lines(order_id);
 CREATE INDEX act_acc ON activities(account_id, at)`
 
-// SQL statements. Both baseline databases run the same text.
+// SQL statements of the peers.
 const (
 	pointSQL         = `SELECT id, account_id, first_name, last_name, email, phone, title, owner_id, created_at, updated_at FROM contacts WHERE id = ?`
 	listSQL          = `SELECT id, first_name, last_name, email, phone, title FROM contacts WHERE account_id = ? ORDER BY last_name, first_name LIMIT 50`
@@ -71,7 +71,7 @@ type reportDB interface {
 	query(ctx context.Context, client int, text string, onRow func([]any), args ...any) (int, error)
 }
 
-// A baselineDB is a database that all operations are compared with: SQLite or PostgreSQL.
+// A baselineDB is a database that can also be written to: SQLite or PostgreSQL.
 type baselineDB interface {
 	reportDB
 	// exec runs a statement in its own transaction, which is durable when exec returns.
