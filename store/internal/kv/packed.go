@@ -30,6 +30,13 @@ func AppendRow(block, key, value []byte) []byte {
 // CutRow decodes the first row of a block. The key is nil at the end of the block. A damaged row ends the block
 // too: packed rows are derived data, and a check finds those that are missing.
 func CutRow(block []byte) (it Item, rest []byte) {
+	if len(block) > 0 && 0 < block[0] && block[0] < 0x80 { // in nearly all rows, both sizes take one byte
+		if keyEnd := 1 + int(block[0]); keyEnd < len(block) && block[keyEnd] < 0x80 {
+			if end := keyEnd + 1 + int(block[keyEnd]); end <= len(block) {
+				return Item{block[1:keyEnd:keyEnd], block[keyEnd+1 : end : end]}, block[end:]
+			}
+		}
+	}
 	key, rest, ok := cutSized(block)
 	if !ok || len(key) == 0 {
 		return Item{}, nil
@@ -147,9 +154,8 @@ type blockMerger struct {
 	open    bool
 	oldKey  []byte // key of the open block; nil if the writes come after all blocks
 	oldRows []byte // its rows that are not merged yet
-	rows    []Item // the merged rows that are not written yet
-	size    int    // their approximate encoded size
-	scratch []byte
+	rows    []byte // the merged rows that are not written yet
+	lastKey []byte // of rows
 }
 
 func (m *blockMerger) write(it Item) error {
@@ -162,47 +168,52 @@ func (m *blockMerger) write(it Item) error {
 		m.open = true
 		m.oldKey, m.oldRows = m.cursor.Seek(it.Key)
 	}
-	for old, rest := CutRow(m.oldRows); old.Key != nil; old, rest = CutRow(rest) {
-		order := bytes.Compare(old.Key, it.Key)
-		if order > 0 {
-			break
-		}
-		if m.oldRows = rest; order < 0 {
-			m.keep(old)
-		}
+	m.keepBefore(it.Key)
+	if old, rest := CutRow(m.oldRows); bytes.Equal(old.Key, it.Key) {
+		m.oldRows = rest
 	}
 	if it.Value != nil {
-		m.keep(it)
+		m.rows, m.lastKey = AppendRow(m.rows, it.Key, it.Value), it.Key
 	}
 	return nil
 }
 
-func (m *blockMerger) keep(it Item) {
-	m.rows, m.size = append(m.rows, it), m.size+2+len(it.Key)+len(it.Value)
+// keepBefore moves the old rows before key, or all if key is nil, to the merged rows.
+func (m *blockMerger) keepBefore(key []byte) {
+	left, lastKey := m.oldRows, m.lastKey
+	for {
+		old, rest := CutRow(left)
+		if old.Key == nil || key != nil && bytes.Compare(old.Key, key) >= 0 {
+			break
+		}
+		left, lastKey = rest, old.Key
+	}
+	m.rows = append(m.rows, m.oldRows[:len(m.oldRows)-len(left)]...)
+	m.oldRows, m.lastKey = left, lastKey
 }
 
 // closeBlock replaces the open block with the merged rows, in blocks of about equal size.
 func (m *blockMerger) closeBlock() error {
-	for old, rest := CutRow(m.oldRows); old.Key != nil; old, rest = CutRow(rest) {
-		m.keep(old)
-	}
-	if m.oldKey != nil && (len(m.rows) == 0 || !bytes.Equal(m.rows[len(m.rows)-1].Key, m.oldKey)) {
+	m.keepBefore(nil)
+	if m.oldKey != nil && !bytes.Equal(m.lastKey, m.oldKey) {
 		if err := m.dst.Delete(m.oldKey); err != nil {
 			return err
 		}
 	}
-	blockSize, block := m.size/(m.size/maxBlockBytes+1), m.scratch[:0]
-	for i, it := range m.rows {
-		block = AppendRow(block, it.Key, it.Value)
-		if len(block) < blockSize && i < len(m.rows)-1 {
-			continue
+	blockSize := len(m.rows) / (len(m.rows)/maxBlockBytes + 1)
+	for rows := bytes.Clone(m.rows); len(rows) > 0; {
+		last, rest := Item{Key: m.lastKey}, []byte(nil)
+		if len(rows) > blockSize {
+			for rest = rows; len(rows)-len(rest) < blockSize; {
+				last, rest = CutRow(rest)
+			}
 		}
-		if err := m.dst.Put(it.Key, bytes.Clone(block)); err != nil {
+		if err := m.dst.Put(last.Key, rows[:len(rows)-len(rest)]); err != nil {
 			return err
 		}
-		block = block[:0]
+		rows = rest
 	}
-	m.open, m.oldKey, m.oldRows, m.rows, m.size, m.scratch = false, nil, nil, m.rows[:0], 0, block
+	m.open, m.oldKey, m.oldRows, m.rows, m.lastKey = false, nil, nil, m.rows[:0], nil
 	return nil
 }
 
