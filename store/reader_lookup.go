@@ -48,9 +48,13 @@ func (r *Reader) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm
 		}
 	}
 	if v.IsNull() {
-		return func(func(*crm.Record, error) bool) {}
+		return noRecords
 	}
-	candidates := r.mergeRows(spaceIndex, e.ID, x.ID, prefixRange(crm.AppendKey(nil, v))).records()
+	prefix := crm.AppendKey(make([]byte, 0, 48), v)
+	if !mayHaveIndexRows(r, e.ID, x.ID, prefix) {
+		return noRecords
+	}
+	candidates := r.mergeRows(spaceIndex, e.ID, x.ID, prefixRange(prefix)).records()
 	if !f.IsIdentifier() {
 		return candidates
 	}
@@ -62,6 +66,16 @@ func (r *Reader) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm
 			}
 		}
 	}
+}
+
+func noRecords(func(*crm.Record, error) bool) {}
+
+// mayHaveIndexRows returns false only if no row of the index begins with prefix. The searches for the keys and the
+// duplicates of a new record nearly always find nothing, and setting up a merge would be most of their cost.
+func mayHaveIndexRows(r *Reader, e crm.EntityID, index uint16, prefix []byte) bool {
+	mayHave := func(s rowSource) bool { return len(s.rows) > 0 || s.bucket != nil && s.bucket.MayHavePrefix(prefix) }
+	return mayHave(rowSource{bucket: r.base.rows.bucket(spaceIndex, e, index)}) ||
+		r.overlay != nil && r.overlay.hasOverlayForEntity(e) && mayHave(r.overlaySource(spaceIndex, e, index))
 }
 
 // Latest implements [crm.View] with two seeks for each group.

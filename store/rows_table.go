@@ -3,7 +3,6 @@ package store
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"slices"
 
@@ -76,16 +75,6 @@ func compareChanges(a, b rowChange) int {
 		return c
 	}
 	return cmp.Compare(a.position, b.position)
-}
-
-// keyHead returns the first eight bytes of a key as an integer with the same sort order.
-func keyHead(key []byte) uint64 {
-	if len(key) >= 8 {
-		return binary.BigEndian.Uint64(key)
-	}
-	var b [8]byte
-	copy(b[:], key)
-	return binary.BigEndian.Uint64(b[:])
 }
 
 func (t *rowTable) list(s space, e crm.EntityID, index uint16) *rowList {
@@ -327,7 +316,10 @@ type namedAppender struct {
 }
 
 func (l *rowList) enqueue(it kv.Item) {
-	l.buffered = append(l.buffered, rowChange{keyHead(it.Key), uint32(len(l.buffered)), it})
+	if len(l.buffered) == cap(l.buffered) { // append would grow a large array by only a quarter
+		l.buffered = slices.Grow(l.buffered, len(l.buffered)+1)
+	}
+	l.buffered = append(l.buffered, rowChange{kv.KeyHead(it.Key), uint32(len(l.buffered)), it})
 }
 
 // clear removes all rows of a journal.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store/internal/fulltext"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 var (
@@ -36,7 +37,7 @@ type wordSet struct {
 	keys   *arena
 	record RecordKey
 	rows   []row           // ends with the rows of the words
-	heads  []uint64        // keyHead of the first rows; for the few words of most records, a linear search beats a map
+	heads  []uint64        // kv.KeyHead of the first rows; for the few words of most records, a linear search beats a map
 	later  map[string]bool // the keys of the other rows
 }
 
@@ -79,7 +80,7 @@ func (s *wordSet) addAll(words []string, value []byte) {
 // add adds a word that was appended to the arena's buffer.
 func (s *wordSet) add(word, value []byte) {
 	key := appendRecordKey(append(word, fulltext.WordEnd...), s.record)
-	head, added := keyHead(key), s.rows[len(s.rows)-len(s.heads)-len(s.later):]
+	head, added := kv.KeyHead(key), s.rows[len(s.rows)-len(s.heads)-len(s.later):]
 	for i, h := range s.heads {
 		if h == head && bytes.Equal(added[i].key, key) {
 			return

@@ -39,11 +39,42 @@ type Item struct {
 	Value []byte // nil if the key is deleted
 }
 
+// A treeItem is a compact Item. Most comparisons need only its head, which saves a cache miss for the key.
+type treeItem struct {
+	head uint64 // KeyHead of key
+	key  []byte // its spare capacity holds value_size:uvarint value, or nothing if the key is deleted
+}
+
+// treeKey returns the treeItem by which key is searched or marked as deleted.
+func treeKey(key []byte) treeItem { return treeItem{KeyHead(key), slices.Clip(key)} }
+
+func (a treeItem) less(b treeItem) bool {
+	if a.head != b.head {
+		return a.head < b.head
+	}
+	return bytes.Compare(a.key, b.key) < 0
+}
+
+func (a treeItem) item() Item {
+	value, _, _ := cutSized(a.key[len(a.key):cap(a.key)])
+	return Item{slices.Clip(a.key), value}
+}
+
+// KeyHead returns the first eight bytes of a key as an integer with the same sort order.
+func KeyHead(key []byte) uint64 {
+	if len(key) >= 8 {
+		return binary.BigEndian.Uint64(key)
+	}
+	var b [8]byte
+	copy(b[:], key)
+	return binary.BigEndian.Uint64(b[:])
+}
+
 // An itemTree holds items in key order. It hides the type of its B-tree from importers: the compiler would generate
 // all methods of that generic type again for each package that can reach it through fields or method signatures.
 type itemTree struct{ btree any }
 
-func btreeOf(t *itemTree) *btree.BTreeG[Item] { return t.btree.(*btree.BTreeG[Item]) }
+func btreeOf(t *itemTree) *btree.BTreeG[treeItem] { return t.btree.(*btree.BTreeG[treeItem]) }
 
 // treeDegree keeps nodes small, because each transaction copies the nodes that it changes.
 const treeDegree = 8
@@ -54,8 +85,7 @@ var copyTreeMu sync.Mutex
 // copyTree returns a copy-on-write copy of t, or an empty tree if t is nil.
 func copyTree(t *itemTree) *itemTree {
 	if t == nil {
-		less := func(a, b Item) bool { return bytes.Compare(a.Key, b.Key) < 0 }
-		return &itemTree{btree.NewBTreeGOptions(less, btree.Options{Degree: treeDegree, NoLocks: true})}
+		return &itemTree{btree.NewBTreeGOptions(treeItem.less, btree.Options{Degree: treeDegree, NoLocks: true})}
 	}
 	copyTreeMu.Lock()
 	defer copyTreeMu.Unlock()
@@ -83,15 +113,18 @@ func applyOps(tree *itemTree, ops []byte) {
 	t := btreeOf(tree)
 	var hint btree.PathHint
 	for len(ops) > 0 {
-		kind, key, value, rest, _ := cutOp(ops)
-		switch ops = rest; kind {
+		key, afterKey, _ := cutSized(ops[1:])
+		_, rest, _ := cutSized(afterKey)
+		switch opKind(ops[0]) {
 		case opPut:
-			t.SetHint(Item{key, value}, &hint)
+			keyEnd, opEnd := len(ops)-len(afterKey), len(ops)-len(rest)
+			t.SetHint(treeItem{KeyHead(key), ops[keyEnd-len(key) : keyEnd : opEnd]}, &hint)
 		case opDelete:
-			t.SetHint(Item{Key: key}, &hint)
+			t.SetHint(treeKey(key), &hint)
 		case opUndo:
-			t.DeleteHint(Item{Key: key}, &hint)
+			t.DeleteHint(treeKey(key), &hint)
 		}
+		ops = rest
 	}
 }
 
@@ -99,7 +132,7 @@ func applyOps(tree *itemTree, ops []byte) {
 // bucket yet.
 func (b *bucketBuffer) inOrder(yield func(Item) bool) {
 	if b.tree != nil || b.sorted.Load() != nil || len(b.unsorted) > minOpSize*radix.MaxKeys {
-		btreeOf(b.items()).Scan(yield)
+		btreeOf(b.items()).Scan(func(it treeItem) bool { return yield(it.item()) })
 		return
 	}
 	ops := make([]radix.Span, 0, len(b.unsorted)/typicalRowOpSize) // where each operation begins, and where its key is

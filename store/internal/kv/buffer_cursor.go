@@ -8,7 +8,7 @@ import (
 
 // A bufferCursor iterates over buffered writes on top of the older contents of a bucket.
 type bufferCursor struct {
-	upper      btree.IterG[Item]
+	upper      btree.IterG[treeItem]
 	upperValid bool
 	lower      Cursor
 	lowerItem  Item // its key is nil at the end
@@ -26,7 +26,7 @@ func newBufferCursor(writes *itemTree, lower Cursor) *bufferCursor {
 func (c *bufferCursor) First() (k, v []byte) { return c.Seek(nil) }
 
 func (c *bufferCursor) Seek(key []byte) (k, v []byte) {
-	c.desc, c.upperValid = false, c.upper.Seek(Item{Key: key})
+	c.desc, c.upperValid = false, c.upper.Seek(treeKey(key))
 	c.lowerItem.Key, c.lowerItem.Value = c.lower.Seek(key)
 	return c.settle()
 }
@@ -39,7 +39,7 @@ func (c *bufferCursor) Last() (k, v []byte) {
 
 // seekBefore moves to the last key < key.
 func (c *bufferCursor) seekBefore(key []byte) (k, v []byte) {
-	if c.desc = true; c.upper.Seek(Item{Key: key}) {
+	if c.desc = true; c.upper.Seek(treeKey(key)) {
 		c.upperValid = c.upper.Prev()
 	} else {
 		c.upperValid = c.upper.Last()
@@ -67,7 +67,7 @@ func (c *bufferCursor) Prev() (k, v []byte) {
 // settle makes the nearest key that is not deleted the current one.
 func (c *bufferCursor) settle() (k, v []byte) {
 	for c.upperValid {
-		it := c.upper.Item()
+		it := c.upper.Item().item()
 		if order := bytes.Compare(c.lowerItem.Key, it.Key); c.lowerItem.Key != nil && order != 0 && order > 0 == c.desc {
 			break
 		}
@@ -85,7 +85,7 @@ func (c *bufferCursor) settle() (k, v []byte) {
 
 // skip moves both sides past the current key.
 func (c *bufferCursor) skip() {
-	if c.upperValid && bytes.Equal(c.upper.Item().Key, c.key) {
+	if c.upperValid && bytes.Equal(c.upper.Item().key, c.key) {
 		c.upperValid = c.desc && c.upper.Prev() || !c.desc && c.upper.Next()
 	}
 	switch {

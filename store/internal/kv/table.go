@@ -26,6 +26,8 @@ type Table struct {
 	frozen *bucketBuffer
 	active *bucketBuffer // as of the start of a read transaction
 	draft  *bucketDraft  // set by the first write
+
+	absent map[string]bool // nested buckets that a read-only bolt was found to lack
 }
 
 // openTable returns the table for b, which is bbolt's part of the bucket and may be nil.
@@ -77,14 +79,32 @@ func (t *Table) lookup(layers [2]*itemTree, key []byte) (value []byte, ok bool) 
 		if tree == nil {
 			continue
 		}
-		if it, ok := btreeOf(tree).Get(Item{Key: key}); ok {
-			return it.Value, it.Value != nil
+		if it, ok := btreeOf(tree).Get(treeKey(key)); ok {
+			value = it.item().Value
+			return value, value != nil
 		}
 	}
 	if k, v := t.seekBolt(key); k != nil && bytes.Equal(k, key) {
 		return v, true
 	}
 	return nil, false
+}
+
+// MayHavePrefix returns false only if no key begins with prefix, which must not be empty. Keys that were deleted since
+// the last checkpoint can count. It is much cheaper than opening a cursor.
+func (t *Table) MayHavePrefix(prefix []byte) bool {
+	for _, tree := range t.layers() {
+		if tree == nil {
+			continue
+		}
+		var next []byte
+		btreeOf(tree).Ascend(treeKey(prefix), func(it treeItem) bool { next = it.key; return false })
+		if bytes.HasPrefix(next, prefix) {
+			return true
+		}
+	}
+	next, _ := t.seekBolt(prefix)
+	return bytes.HasPrefix(next, prefix)
 }
 
 // Seek returns the first key >= key and its value. Keys from end on may be missed; see [StopAt].
@@ -177,9 +197,9 @@ func (t *Table) write(kind opKind, key, value []byte) {
 
 // Bucket opens a nested bucket. It returns nil if there is none.
 func (t *Table) Bucket(name []byte) *Table {
-	var b *bolt.Bucket
-	if t.bolt != nil {
-		b = t.bolt.Bucket(name)
+	b := t.boltBucket(name)
+	if b == nil && !t.t.isBuffered(Path{t.path.Top, string(name)}) {
+		return nil
 	}
 	path := Path{Top: t.path.Top}
 	if t.t.snapshot != nil {
@@ -189,6 +209,27 @@ func (t *Table) Bucket(name []byte) *Table {
 		return open
 	}
 	return nil
+}
+
+// boltBucket returns bbolt's part of a nested bucket, or nil. Callers keep the buckets that they find, but ask again
+// for the others, such as those of entities without records.
+func (t *Table) boltBucket(name []byte) *bolt.Bucket {
+	if t.bolt == nil || t.absent[string(name)] {
+		return nil
+	}
+	b := t.bolt.Bucket(name)
+	if b == nil && !t.bolt.Writable() {
+		if t.absent == nil {
+			t.absent = map[string]bool{}
+		}
+		t.absent[string(name)] = true
+	}
+	return b
+}
+
+// isBuffered reports whether a buffer has writes to the bucket.
+func (t *Tx) isBuffered(path Path) bool {
+	return t.snapshot != nil && (t.activeBuffer().buckets[path] != nil || t.snapshot.frozen.buckets[path] != nil)
 }
 
 // CreateBucket creates a nested bucket, which must not exist.

@@ -48,3 +48,23 @@ func TestTable_RejectsInvalidKeys(t *testing.T) {
 		}
 	})
 }
+
+func TestTable_RemembersAbsentBucketUntilCreated(t *testing.T) {
+	withAndWithoutLog(t, func(t *testing.T, o Options) {
+		must(t, update(openAt(t, tempPath(t), o), func(tx *Tx) error {
+			top, name := tx.Table(packed), []byte("new")
+			if n := testing.AllocsPerRun(10, func() { top.Bucket(name) }); n > 0 && tx.Logged() {
+				t.Errorf("%v allocations for an absent bucket, want none", n)
+			}
+			b, err := top.CreateBucket(name)
+			must(t, err)
+			must(t, b.Put([]byte("key"), nil))
+			for prefix, want := range map[string]bool{"a": false, "k": true, "key": true, "key\x00": false, "z": false} {
+				if got := top.Bucket(name).MayHavePrefix([]byte(prefix)); got != want {
+					t.Errorf("MayHavePrefix(%q) = %t, want %t", prefix, got, want)
+				}
+			}
+			return nil
+		}))
+	})
+}
