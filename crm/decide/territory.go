@@ -133,11 +133,18 @@ func holdsTerritory(e *crm.Entity, f *crm.Field) bool {
 // fillTerritoryField stores the code of a default territory. The value is derived, so permission checks can tell it
 // from one that the author chose.
 func fillTerritoryField(d *decider, e *crm.Entity, r *crm.Record) error {
-	code, err := crm.CodeOfTerritory(d.View, r.Territory)
+	code, ok := d.territoryCodes[r.Territory]
+	if !ok {
+		var err error
+		if code, err = crm.CodeOfTerritory(d.View, r.Territory); err != nil {
+			return err
+		}
+		d.territoryCodes = addCached(d.territoryCodes, r.Territory, code)
+	}
 	if f := e.Field(territoryField); holdsTerritory(e, f) {
 		d.setDerived(r, f.ID, crm.TextValue(code))
 	}
-	return err
+	return nil
 }
 
 func (d *decider) assignChildTerritory(e *crm.Entity, r *crm.Record) error {

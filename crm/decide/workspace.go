@@ -22,6 +22,8 @@ type workspace struct {
 	originals []*crm.Record // original state of each record in written, at the same index; nil for a new record
 	created   []crm.RecordRef
 	touched   []touchedField
+
+	territoryCodes map[crm.TerritoryID]string // cache for fillTerritoryField
 }
 
 // A touchedField is a field that an op set. It is checked after all ops are applied.
