@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
+	"fmt"
 	"net/http"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel/phone"
@@ -16,8 +18,16 @@ import (
 
 const mediaEventStream = "text/event-stream"
 
-// eventWriteTimeout is the write timeout for one server-sent event.
+// eventWriteTimeout is the write timeout for one batch of server-sent events.
 const eventWriteTimeout = 30 * time.Second
+
+// Every change goes to every stream, and checking the caller's credentials and writing to the connection cost more
+// than the event. A busy stream therefore does both once for a batch of changes.
+const (
+	eventBatchBurst    = 8 // batches that a quiet stream sends without delay
+	eventBatchInterval = 250 * time.Millisecond
+	eventBatchBytes    = 16 << 10 // a batch of this size is sent at once
+)
 
 type changesInput struct {
 	records.ChangesInput
@@ -47,13 +57,13 @@ func (s *Server) streamChanges(x *exchange, in changesInput) error {
 	x.Header().Set("Content-Type", mediaEventStream)
 	x.Header().Set(api.HeaderSessionToken, sessionToken)
 	x.WriteHeader(http.StatusOK)
-	out := eventStream{x, sub}
+	out := &eventStream{x: x, sub: sub}
 	if err != nil {
 		out.sendReload(err.Error())
 		return nil
 	}
 	for _, ev := range missed {
-		if !out.sendEvent("change", "", ev) {
+		if out.add("change", "", ev); !out.flushIfFull() {
 			return nil
 		}
 	}
@@ -62,21 +72,26 @@ func (s *Server) streamChanges(x *exchange, in changesInput) error {
 		s.log.Warn("cannot read missed calls for the change stream", "error", err)
 	}
 	for _, call := range calls {
-		if !out.sendEvent("call", "", call) {
-			return nil
-		}
+		out.add("call", "", call)
 	}
 	heartbeat := time.NewTicker(s.cfg.HeartbeatInterval)
 	defer heartbeat.Stop()
-	for ok := out.sendEvent("ready", sessionToken, struct{}{}); ok; {
+	batches := rate.NewLimiter(rate.Every(eventBatchInterval), eventBatchBurst)
+	var batchDue <-chan time.Time
+	for ok := out.send("ready", sessionToken, struct{}{}); ok; {
 		select {
 		case c, open := <-sub.Changes:
 			if !open && ctx.Err() == nil {
 				out.sendReload("the client could not keep up with the changes")
 			}
-			ok = open && out.checkAccess() && out.sendChange(sub.Event(ctx, c)) && (in.Entity != "" || out.sendCall(pops.For(ctx, c)))
+			ok = open && out.addChange(sub.Event(ctx, c)) && (in.Entity != "" || out.sendCall(pops.For(ctx, c)))
+			if batchDue == nil { // also for a change that the caller cannot see, which may have ended their access
+				batchDue = time.After(batches.Reserve().Delay())
+			}
+		case <-batchDue:
+			ok, batchDue = out.flush(), nil
 		case <-heartbeat.C:
-			ok = out.checkAccess() && out.sendEvent("heartbeat", "", struct{}{})
+			ok = out.send("heartbeat", "", struct{}{})
 		case <-ctx.Done():
 			return nil
 		case <-s.stopping:
@@ -86,46 +101,46 @@ func (s *Server) streamChanges(x *exchange, in changesInput) error {
 	return nil
 }
 
-// An eventStream writes server-sent events. Its methods report whether the stream can continue.
+// An eventStream writes server-sent events in batches. Its methods report whether the stream can continue.
 type eventStream struct {
-	x   *exchange
-	sub *records.Subscription
+	x     *exchange
+	sub   *records.Subscription
+	batch []byte
 }
 
-// checkAccess ends the stream if the caller has lost access. Permissions are records, so changes to them
-// arrive on the same feed and take effect immediately.
-func (e eventStream) checkAccess() bool {
-	err := e.x.call.CheckAccess()
-	if err != nil {
-		p := app.Problem(err)
-		e.sendEvent("ended", "", api.StreamEnd{Code: p.Code, Reason: p.Detail})
-	}
-	return err == nil
-}
-
-func (e eventStream) sendChange(ev *api.ChangeEvent, err error) bool {
-	if errors.Is(err, records.ErrPermissionsChanged) {
+func (e *eventStream) addChange(ev *api.ChangeEvent, err error) bool {
+	switch {
+	case errors.Is(err, records.ErrPermissionsChanged):
 		e.sendReload(err.Error())
 		return false
-	}
-	if err != nil {
+	case err != nil:
+		if !e.flush() { // a read also fails if the caller has lost access
+			return false
+		}
 		e.x.server.log.Warn("cannot read a record for the change stream", "error", err)
+	case ev != nil:
+		e.add("change", e.sub.ResumeToken(ev), ev)
 	}
-	return ev == nil || e.sendEvent("change", e.sub.ResumeToken(ev), ev)
+	return e.flushIfFull()
 }
 
-func (e eventStream) sendCall(call *api.Call, err error) bool {
+func (e *eventStream) sendCall(call *api.Call, err error) bool {
 	if err != nil {
 		e.x.server.log.Warn("cannot read a call for the change stream", "error", err)
 	}
-	return call == nil || e.sendEvent("call", "", call)
+	return call == nil || e.send("call", "", call)
 }
 
-func (e eventStream) sendReload(reason string) {
-	e.sendEvent("reload", "", api.StreamEnd{Reason: reason})
+func (e *eventStream) sendReload(reason string) {
+	e.send("reload", "", api.StreamEnd{Reason: reason})
 }
 
-func (e eventStream) sendEvent(name, id string, data any) bool {
+func (e *eventStream) send(name, id string, data any) bool {
+	e.add(name, id, data)
+	return e.flush()
+}
+
+func (e *eventStream) add(name, id string, data any) {
 	b, err := json.Marshal(data)
 	if err != nil {
 		panic("httpapi: cannot encode event: " + err.Error())
@@ -133,10 +148,27 @@ func (e eventStream) sendEvent(name, id string, data any) bool {
 	if id != "" {
 		id = "\nid: " + id
 	}
+	e.batch = fmt.Appendf(e.batch, "event: %s%s\ndata: %s\n\n", name, id, b)
+}
+
+func (e *eventStream) flushIfFull() bool { return len(e.batch) < eventBatchBytes || e.flush() }
+
+// flush writes the batch. If the caller has lost access, it discards the batch and ends the stream instead.
+func (e *eventStream) flush() bool {
+	denied := e.x.call.CheckAccess()
+	if denied != nil {
+		p := app.Problem(denied)
+		e.batch = nil
+		e.add("ended", "", api.StreamEnd{Code: p.Code, Reason: p.Detail})
+	}
+	if len(e.batch) == 0 {
+		return true
+	}
 	control := http.NewResponseController(e.x)
 	if err := control.SetWriteDeadline(time.Now().Add(eventWriteTimeout)); err != nil {
 		return false
 	}
-	_, err = io.WriteString(e.x, "event: "+name+id+"\ndata: "+string(b)+"\n\n")
-	return err == nil && control.Flush() == nil
+	_, err := e.x.Write(e.batch)
+	e.batch = e.batch[:0]
+	return err == nil && control.Flush() == nil && denied == nil
 }

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -101,6 +103,44 @@ func TestChanges(t *testing.T) {
 	must(t, err)
 	pendingChanges.want(`change {"entity":"account","id":"` + created.Item.ID + `"}`)
 	s.run(t, scenario{name: "unknown entity", method: "GET", path: "/api/v1/changes?entity=zebra", status: 404, code: "unknown_entity"})
+}
+
+func TestChanges_ChecksAccessOncePerBatch(t *testing.T) {
+	t.Parallel()
+	var checks atomic.Int64
+	var revoked atomic.Bool
+	s := newTestServer(t, func(c *httpapi.Config) {
+		c.Authenticate = func(header string) (string, error) {
+			if checks.Add(1); header == "Bearer listener" && revoked.Load() {
+				return "", errors.New("revoked")
+			}
+			return "ana", nil
+		}
+	})
+	s.token = "listener"
+	stream := s.listen(t, "/api/v1/changes?entity=account", "")
+	stream.want("ready {}")
+	createAccounts := func(n int) {
+		op := map[string]any{"op": "create", "entity": "account", "fields": api.Fields{"name": "Acme"}}
+		body := map[string]any{"ops": slices.Repeat([]any{op}, n)}
+		must(t, s.client.Do(t.Context(), "POST", "/api/v1/mutations", body, new(any)))
+	}
+	const changes = 100
+	createAccounts(changes)
+	for range changes {
+		if got := stream.next(); !strings.HasPrefix(got, "change ") {
+			t.Fatalf("event %q, want a change", got)
+		}
+	}
+	if n := checks.Load(); n > changes/3 {
+		t.Errorf("credentials were checked %d times for %d changes", n, changes)
+	}
+	revoked.Store(true)
+	createAccounts(1)
+	if got := stream.next(); !strings.HasPrefix(got, "ended ") {
+		t.Errorf("event %q after the revocation, want the end of the stream", got)
+	}
+	stream.want("")
 }
 
 // A client that is too slow gets a reload event instead of a stream with gaps.
