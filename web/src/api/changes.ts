@@ -71,4 +71,7 @@ export class GapDetector {
 // isOlder compares two session tokens of one node, in the format timeline.rev.node.seq.
 const isOlder = (a: string, b: string) => a.localeCompare(b, "en", { numeric: true }) < 0;
 
+// ownEdits counts the edits that this tab has saved.
+export const ownEdits = { count: 0 };
+
 export const gapDetector = new GapDetector();

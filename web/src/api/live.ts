@@ -1,6 +1,6 @@
 import type { Query } from "@tanstack/react-query";
 import { callEvents } from "./calls";
-import { gapDetector, listenForChanges, type StreamEvent } from "./changes";
+import { gapDetector, listenForChanges, ownEdits, type StreamEvent } from "./changes";
 import { queryClient } from "./hooks";
 import { recordContact } from "./idleTimeout";
 import type { Schema } from "./types";
@@ -62,26 +62,50 @@ function dependsOn(
   return Array.isArray(dependencies) ? dependencies.includes(entity) : dependencies(entity, state.data);
 }
 
+// bench/workday_tab.go has the same values.
+const refreshDelayMs = 250;
+const busyWindowMs = 10_000;
+
+const msSince = (time: number) => Math.abs(Date.now() - time);
+
 // isTooRecent delays the refetch of a costly query until its data is meta.minAgeMs old.
-const isTooRecent = (q: Query) => Math.abs(Date.now() - q.state.dataUpdatedAt) < Number(q.meta?.minAgeMs ?? 0);
+const isTooRecent = (q: Query) => msSince(q.state.dataUpdatedAt) < Number(q.meta?.minAgeMs ?? 0);
 
 // createRefresher returns an event handler that refetches the queries affected by a change, at most once
 // every 250 ms. A query in flight completes first and is then refetched: its response may predate the
 // change, and canceling it would let frequent changes starve a slow query.
+//
+// If every page followed every colleague's edit, a node's load would grow with the square of its users. A displayed
+// query is therefore refetched only when it is 250 ms old for each refresh with changes in the last 10 s. This does not
+// apply after the user's own edit, or to the changed record itself.
 export function createRefresher(signal: AbortSignal): (streamEvent: StreamEvent) => void {
   const changedIdsByEntity = new Map<string, Set<string>>();
   let missed = false;
   let delayedQueries = new Set<Query>();
+  let busyTimes: number[] = [];
+  let seenEdits = ownEdits.count;
+  const urgent = new WeakSet<Query>();
   let timer: ReturnType<typeof setTimeout> | undefined;
   const scheduleRefresh = () => {
-    timer ??= setTimeout(refresh, 250);
+    timer ??= setTimeout(refresh, refreshDelayMs);
   };
   const isStale = (q: Query) =>
     missed || delayedQueries.has(q) || [...changedIdsByEntity].some(([entity, ids]) => dependsOn(q, entity, ids));
+  const showsChangedRecord = ({ queryKey: [kind, entity, id] }: Query) =>
+    kind === "item" && changedIdsByEntity.get(entity as string)?.has(id as string);
+  const isThrottled = (q: Query) =>
+    q.isActive() && !urgent.has(q) && msSince(q.state.dataUpdatedAt) < busyTimes.length * refreshDelayMs;
+  const mustWait = (q: Query) => q.state.fetchStatus !== "idle" || isTooRecent(q) || isThrottled(q);
   const refresh = () => {
+    busyTimes = busyTimes.filter((time) => msSince(time) < busyWindowMs);
+    for (const q of queryClient.getQueryCache().getAll())
+      if (missed || seenEdits !== ownEdits.count || showsChangedRecord(q)) urgent.add(q);
+    seenEdits = ownEdits.count;
     const staleQueries = new Set(queryClient.getQueryCache().findAll({ predicate: isStale }));
-    delayedQueries = new Set([...staleQueries].filter((q) => q.state.fetchStatus !== "idle" || isTooRecent(q)));
+    delayedQueries = new Set([...staleQueries].filter(mustWait));
+    for (const q of staleQueries) if (!delayedQueries.has(q)) urgent.delete(q);
     queryClient.invalidateQueries({ predicate: (q) => staleQueries.has(q) && !delayedQueries.has(q) });
+    if (changedIdsByEntity.size > 0) busyTimes.push(Date.now());
     changedIdsByEntity.clear();
     missed = false;
     timer = undefined;
