@@ -42,6 +42,7 @@ type options struct {
 	idleLink       time.Duration         // how long to measure an idle link, in virtual time
 	seeds          int                   // number of simulated histories
 	sites          int                   // sites in the largest placement problem
+	workday        workdayOptions
 }
 
 func fullOptions() options {
@@ -68,6 +69,7 @@ func fullOptions() options {
 		links:          allLinks(),
 		linkWork:       clustertest.LinkTrial{Records: 20_000, Edits: 5000, FileBytes: 10e6},
 		idleLink:       3 * time.Hour,
+		workday:        workdayOptions{users: []int{50, 125, 250, 500, 1000, 2000}, duration: time.Minute, interval: 10 * time.Second},
 	}
 }
 
@@ -108,6 +110,7 @@ func smokeOptions() options {
 		links:          allLinks()[:1],
 		linkWork:       clustertest.LinkTrial{Records: 200, Edits: 50, FileBytes: 300e3},
 		idleLink:       time.Minute,
+		workday:        workdayOptions{users: []int{5}, duration: time.Second, interval: 300 * time.Millisecond},
 	}
 }
 
@@ -132,7 +135,7 @@ type section struct {
 }
 
 // sections lists all sections in the order of the results page.
-var sections = []section{branchUser, userLists, sustainedWrites, localOperations, creating, consensus, wanLatency, branch, catchUp, links,
+var sections = []section{branchUser, userLists, workday, sustainedWrites, localOperations, creating, consensus, wanLatency, branch, catchUp, links,
 	growth, fleetGrowth, digestCost, importing, archives, crossSell, mailboxSync, campaigns, workflows, plugins, phoneCalls,
 	customerAnalyses, forecasts, dealScoring, repairs, security, largeAuditLog, diskEncryption, scraping, hosting,
 	mirroring, histories, planning}

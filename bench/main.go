@@ -3,6 +3,7 @@
 //
 //	go run . [-sections a,b] [-rounds n] [-publish ROOT]
 //	go run . [-main] [-quick] [-sections a,b] [-only regexp] [-rounds n] [-accounts n] [-records n] [-backlog n] [-profile DIR]
+//	go run . -sections workday [-records n] [-users a,b] [-duration d] [-profile DIR]
 //	go run . -office DIR [-records n]
 //
 // The last form measures nothing. It serves a node with the sample company's records for the web app's
@@ -20,6 +21,9 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"slices"
+	"strconv"
+	"strings"
 	"syscall"
 )
 
@@ -56,10 +60,23 @@ func parseFlags(args []string) (o options, office string, err error) {
 	only := f.String("only", "", "measure only the operations that match this regular `expression`")
 	rounds := f.Uint("rounds", 0, fmt.Sprintf("number of rounds per comparison; results are medians over the rounds (default %d)", o.rounds))
 	recordsUsage := fmt.Sprintf("number of records on the node that is bootstrapped and restarted, "+
-		"and in the imported archive (default %d)", o.nodeRecords)
+		"in the working day, and in the imported archive (default %d)", o.nodeRecords)
 	records := f.Uint("records", 0, recordsUsage)
 	backlog := f.Uint("backlog", 0, fmt.Sprintf("number of edits that a branch queues during 72 hours offline (default %d)", o.backlog))
 	accounts := f.Uint("accounts", 0, fmt.Sprintf("number of accounts in the list benchmarks (default %d)", o.accounts))
+	var users []int
+	f.Func("users", fmt.Sprint("comma-separated `list` of the numbers of users to try in the working day; default ", o.workday.users),
+		func(list string) error {
+			for text := range strings.SplitSeq(list, ",") {
+				n, err := strconv.Atoi(text)
+				if err != nil || n <= 0 {
+					return fmt.Errorf("%q is not a positive number", text)
+				}
+				users = append(users, n)
+			}
+			return nil
+		})
+	duration := f.Duration("duration", 0, fmt.Sprintf("how long to measure each number of users (default %v)", o.workday.duration))
 	root := f.String("publish", "", "replace the measured sections on the results page of the repository in this `directory`")
 	profile := f.String("profile", "", "write a CPU profile of Tradepost for each operation to this `directory`, and report no timings")
 	f.StringVar(&office, "office", "", "serve a node with -records sample records from this `directory` instead of running benchmarks")
@@ -67,7 +84,8 @@ func parseFlags(args []string) (o options, office string, err error) {
 	if f.NArg() > 0 {
 		return o, "", fmt.Errorf("unexpected argument %q: see -help", f.Arg(0))
 	}
-	if *root != "" && (*mainRows || *quick || *only != "" || *profile != "" || *records > 0 || *backlog > 0 || *accounts > 0) {
+	resized := *records > 0 || *backlog > 0 || *accounts > 0 || users != nil || *duration != 0
+	if *root != "" && (*mainRows || *quick || *only != "" || *profile != "" || resized) {
 		return o, "", errors.New("the results page takes only whole sections at full size: with -publish, use only -sections and -rounds")
 	}
 	if *mainRows {
@@ -84,6 +102,12 @@ func parseFlags(args []string) (o options, office string, err error) {
 	}
 	if *names != "" {
 		o.sections, err = parseSections(*names)
+	}
+	if users != nil {
+		o.workday.users = slices.Sorted(slices.Values(users))
+	}
+	if o.workday.duration = cmp.Or(*duration, o.workday.duration); *duration < 0 {
+		return o, "", errors.New("-duration must be positive")
 	}
 	o.root, o.profileDir, o.accounts = *root, *profile, cmp.Or(int(*accounts), o.accounts)
 	o.rounds, o.nodeRecords, o.backlog = cmp.Or(int(*rounds), o.rounds), cmp.Or(int(*records), o.nodeRecords), cmp.Or(int(*backlog), o.backlog)

@@ -1,0 +1,235 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	cryptorand "crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// These match createRefresher in web/src/api/live.ts.
+const (
+	refreshDelay = 250 * time.Millisecond
+	busyWindow   = 10 * time.Second
+)
+
+const (
+	browserConnections = 6 // to one host, including the change stream
+	dayRequestTimeout  = time.Minute
+)
+
+// A tab sends the requests of one user's browser tab.
+type tab struct {
+	employee
+	place   *workplace
+	log     *dayLog
+	http    *http.Client
+	random  *rand.Rand
+	running sync.WaitGroup
+
+	queries map[string]*pageQuery // those of the open page, by path
+	busy    []time.Time           // the refreshes within busyWindow that had changes
+
+	mu      sync.Mutex
+	changed map[string]bool // the entities that have changed since the last refresh
+}
+
+// A pageQuery is a request that an open page repeats.
+type pageQuery struct {
+	dayRequest
+	period   time.Duration // 0 if it is not polled
+	entities []string
+	stale    bool
+	sent     time.Time
+	inFlight atomic.Bool
+}
+
+func (w *workplace) newTab(e employee, log *dayLog) *tab {
+	transport := &http.Transport{MaxConnsPerHost: browserConnections, MaxIdleConnsPerHost: browserConnections}
+	return &tab{
+		employee: e, place: w, log: log, http: &http.Client{Transport: transport},
+		random: rand.New(rand.NewPCG(42, uint64(e.number))), changed: map[string]bool{},
+	}
+}
+
+// close waits for the tab's requests.
+func (t *tab) close() {
+	t.running.Wait()
+	t.http.CloseIdleConnections()
+}
+
+// run starts an action at the time due and after each interval until ctx ends, even if earlier ones have not finished.
+func (t *tab) run(ctx context.Context, due time.Time, interval time.Duration) {
+	defer t.close()
+	if wait(ctx, time.Until(due)) != nil {
+		return
+	}
+	t.running.Go(func() {
+		if err := t.listen(ctx); ctx.Err() == nil {
+			t.log.fail(err)
+		}
+	})
+	steps := t.place.script[t.role]
+	action, refresh := time.After(0), time.Tick(refreshDelay)
+	for n := t.random.IntN(len(steps)); ; {
+		select {
+		case <-action:
+			t.act(ctx, steps[n%len(steps)], due)
+			n, due = n+1, due.Add(interval)
+			action = time.After(time.Until(due))
+		case now := <-refresh:
+			t.refresh(ctx, now)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// act starts a step. Its reads run concurrently, and a write runs alone.
+func (t *tab) act(ctx context.Context, s dayStep, due time.Time) {
+	args := newArguments(t.random, t.id, t.place.customerFor(t.random, s))
+	requests, queries := mapSlice(s.Requests, args.request), t.openPage(s, args, due)
+	t.running.Go(func() {
+		var reads sync.WaitGroup
+		for _, r := range requests {
+			if r.method == http.MethodGet {
+				reads.Go(func() { t.send(ctx, r) })
+				continue
+			}
+			reads.Wait()
+			t.send(ctx, r)
+		}
+		reads.Wait()
+		t.log.addAction(time.Since(due))
+		for _, q := range queries {
+			q.inFlight.Store(false)
+		}
+	})
+}
+
+// openPage replaces the tab's queries. It returns those that the previous page did not have, marked as in flight.
+func (t *tab) openPage(s dayStep, args arguments, now time.Time) (added []*pageQuery) {
+	previous := t.queries
+	t.queries = map[string]*pageQuery{}
+	keep := func(recorded string) {
+		r := args.request(recorded)
+		q := previous[r.path]
+		if q == nil {
+			period := time.Duration(s.Polls[recorded] * float64(time.Second))
+			q = &pageQuery{dayRequest: r, period: period, entities: strings.Fields(s.Refetches[recorded]), sent: now}
+			if previous == nil { // users did not all sign in at once
+				q.sent = now.Add(-scaled(period, t.random.Float64()))
+			}
+			q.inFlight.Store(true)
+			added = append(added, q)
+		}
+		t.queries[r.path] = q
+	}
+	for recorded := range s.Polls {
+		keep(recorded)
+	}
+	for recorded := range s.Refetches {
+		keep(recorded)
+	}
+	return added
+}
+
+// refresh repeats the queries whose poll is due or whose entities have changed.
+func (t *tab) refresh(ctx context.Context, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.busy = slices.DeleteFunc(t.busy, func(at time.Time) bool { return now.Sub(at) > busyWindow })
+	minAge := time.Duration(len(t.busy)) * refreshDelay
+	if len(t.changed) > 0 {
+		t.busy = append(t.busy, now)
+	}
+	for _, q := range t.queries {
+		q.stale = q.stale || slices.ContainsFunc(q.entities, func(e string) bool { return t.changed[e] })
+		age := now.Sub(q.sent)
+		if due := q.stale && age >= minAge || q.period > 0 && age >= q.period; due && !q.inFlight.Swap(true) {
+			q.stale, q.sent = false, now
+			t.running.Go(func() {
+				t.send(ctx, q.dayRequest)
+				q.inFlight.Store(false)
+			})
+		}
+	}
+	clear(t.changed)
+}
+
+// listen reads the change stream, and returns why it ended.
+func (t *tab) listen(ctx context.Context) error {
+	body, err := t.open(ctx, dayRequest{method: http.MethodGet, path: "changes"})
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	lines := bufio.NewScanner(body)
+	for lines.Scan() {
+		data, ok := strings.CutPrefix(lines.Text(), "data: ")
+		if !ok {
+			continue
+		}
+		var event struct{ Entity, Reason string }
+		if err := json.Unmarshal([]byte(data), &event); err != nil || event.Reason != "" {
+			return fmt.Errorf("the change stream ended with %s", data)
+		}
+		if event.Entity != "" {
+			t.log.events.Add(1)
+			t.mu.Lock()
+			t.changed[event.Entity] = true
+			t.mu.Unlock()
+		}
+	}
+	return errors.Join(errors.New("the change stream ended"), lines.Err())
+}
+
+// send sends a request and logs the result. The end of ctx does not cancel it, which would hide the slowest requests.
+func (t *tab) send(ctx context.Context, r dayRequest) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dayRequestTimeout)
+	defer cancel()
+	began := time.Now()
+	body, err := t.open(ctx, r)
+	if err == nil {
+		_, err = io.Copy(io.Discard, body)
+		err = errors.Join(err, body.Close())
+	}
+	t.log.addRequest(r.route, time.Since(began))
+	if err != nil {
+		t.log.fail(err)
+	}
+}
+
+// open returns the body of a successful response.
+func (t *tab) open(ctx context.Context, r dayRequest) (io.ReadCloser, error) {
+	req, err := http.NewRequestWithContext(ctx, r.method, t.place.branch.baseURL+r.path, strings.NewReader(r.body))
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Authorization", "Bearer "+t.token)
+	req.Header.Set("Tradepost-Time-Zone", "UTC")
+	if r.method != http.MethodGet {
+		req.Header.Set("Content-Type", "application/json")
+		req.Header.Set("Idempotency-Key", strconv.Quote(cryptorand.Text()))
+	}
+	resp, err := t.http.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode >= http.StatusMultipleChoices {
+		problem, err := io.ReadAll(resp.Body)
+		return nil, errors.Join(fmt.Errorf("%s %s: %s", r.method, r.path, problem), err, resp.Body.Close())
+	}
+	return resp.Body, nil
+}
