@@ -50,23 +50,23 @@ func (n *Node) Test(v crm.Value) bool {
 }
 
 // FoldedTest returns the equivalent of [Node.Test] for a caller that has [crm.FoldText] of a value that is not null. It
-// returns nil unless the values are short texts whose folded form decides the condition.
-func (n *Node) FoldedTest() func(folded string) bool {
+// returns nil unless the values are short texts whose folded form decides the condition. Every text that passes contains part.
+func (n *Node) FoldedTest() (test func(folded string) bool, part string) {
 	kind := n.Path.Kind()
 	if kind != crm.Text && kind != crm.Email && kind != crm.URL && kind != crm.Phone {
-		return nil
+		return nil, ""
 	}
 	switch isEquality := n.Op == Eq || n.Op == Ne || n.Op == In; {
 	case n.Op == Contains:
-		return func(s string) bool { return strings.Contains(s, n.folded[0]) }
+		return func(s string) bool { return strings.Contains(s, n.folded[0]) }, n.folded[0]
 	case n.Op == Prefix:
-		return func(s string) bool { return strings.HasPrefix(s, n.folded[0]) }
+		return func(s string) bool { return strings.HasPrefix(s, n.folded[0]) }, ""
 	case n.Op == Suffix:
-		return func(s string) bool { return strings.HasSuffix(s, n.folded[0]) }
+		return func(s string) bool { return strings.HasSuffix(s, n.folded[0]) }, ""
 	case isEquality && kind != crm.Phone && !n.Path.Field.IsIdentifier():
-		return func(s string) bool { return slices.Contains(n.folded, s) != (n.Op == Ne) }
+		return func(s string) bool { return slices.Contains(n.folded, s) != (n.Op == Ne) }, ""
 	}
-	return nil
+	return nil, ""
 }
 
 func (n *Node) hasElement(v crm.Value) bool {

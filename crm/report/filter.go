@@ -1,6 +1,7 @@
 package report
 
 import (
+	"bytes"
 	"math"
 	"slices"
 
@@ -207,21 +208,27 @@ func (c *column) mask(n *query.Node) mask {
 
 // dictMask evaluates n at most once per dictionary value.
 func (c *column) dictMask(n *query.Node) mask {
-	const unknown, fails, passes = 0, 1, 2
-	results := make([]uint8, len(c.dict))
+	const fails, unknown = 0, 2
+	results := bytes.Repeat([]byte{unknown}, len(c.dict))
 	test := func(code uint32) bool { return n.Test(c.dict[code]) }
-	results[0] = uint8(fails + oneIf(test(0)))
-	if testFolded := n.FoldedTest(); testFolded != nil {
-		texts := c.folded.update(c)
-		test = func(code uint32) bool { return testFolded(texts[code]) }
+	if testFolded, part := n.FoldedTest(); testFolded != nil {
+		c.folded.update(c)
+		test = func(code uint32) bool { return testFolded(c.folded.at(code)) }
+		if part != "" {
+			clear(results)
+			for code := range c.folded.candidates(part) {
+				results[code] = unknown
+			}
+		}
 	}
+	results[0] = byte(oneIf(n.Test(crm.Value{})))
 	return func(rows []uint32, out []bool) {
 		for i, row := range rows {
 			code := c.codes[row]
 			if results[code] == unknown {
-				results[code] = uint8(fails + oneIf(test(code)))
+				results[code] = byte(oneIf(test(code)))
 			}
-			out[i] = results[code] == passes
+			out[i] = results[code] != fails
 		}
 	}
 }
