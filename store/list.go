@@ -63,7 +63,7 @@ func (l *lister) collectByPlan(p plan) error {
 	if p.ordered {
 		return l.collectInOrder(p)
 	}
-	if l.q.Offset > MaxOffset && l.maxReads == 0 {
+	if l.q.Offset > MaxOffset {
 		return &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "offset",
 			Message: "the offset is too large for this sort order; add a filter, or use the cursor"}
 	}
@@ -83,9 +83,11 @@ type lister struct {
 	pageSize int
 	hits     []hit // in sort order; holds up to pageSize+1 hits, to detect whether there is a next page
 	scanned  int
-	maxReads int // limit of scanned, at which match returns errTooManyReads; 0: none
+	matched  int // records that passed a test
 	total    int // see Page.Total
 	raw      crm.Raw
+
+	readsPerMatch int // see errTooFewMatches; 0: no limit
 
 	filter     *query.Expr // the conditions of q.Where that the plan's index does not decide
 	evaluator  query.Evaluator
@@ -217,8 +219,8 @@ func (l *lister) sortAndTrim() {
 
 // match returns the current record of m and whether it is visible and passes the filter.
 func (l *lister) match(m *merge) (h hit, ok bool, err error) {
-	if l.maxReads > 0 && l.scanned >= l.maxReads {
-		return h, false, errTooManyReads
+	if l.readsPerMatch > 0 && l.scanned > (l.matched+spareMatches)*l.readsPerMatch {
+		return h, false, errTooFewMatches
 	}
 	l.scanned++
 	if h, ok, err = l.load(m); !ok || l.matchesAll {
@@ -234,6 +236,9 @@ func (l *lister) match(m *merge) (h hit, ok bool, err error) {
 	}
 	if ok = l.evaluator.Match(l.filter, h.key.ID, l.raw.Peek); l.evaluator.Err != nil {
 		return h, false, l.evaluator.Err
+	}
+	if ok {
+		l.matched++
 	}
 	return h, ok, l.wrapCorrupt(&h, l.raw.Err())
 }

@@ -23,16 +23,18 @@ const (
 	// columnRowsPerRecordRead is the number of rows of columns that can be filtered and sorted in the time it takes to
 	// read one record through an index.
 	columnRowsPerRecordRead = 400
+	// spareMatches is the number of matches by which a scan may fall behind lister.readsPerMatch, by chance.
+	spareMatches = 4
 	// scansAfterEviction is the number of lists that scan an entity before its evicted columns are loaded again. It limits
 	// the cost of columns that do not fit in the cache.
 	scansAfterEviction = 16
 )
 
-// errTooManyReads ends a plan that has read lister.maxReads records.
-var errTooManyReads = errors.New("the list has read too many records")
+// errTooFewMatches ends a scan in sort order that reads more than lister.readsPerMatch records for each that it keeps.
+var errTooFewMatches = errors.New("too few records match")
 
-// collect fills l.hits. It follows the plan until that has cost about as much as a pass over the columns, and then uses
-// those. If they are not loaded yet, it completes the plan and has them loaded for the next list.
+// collect fills l.hits. It follows the plan if that costs less than a pass over the columns, and otherwise uses those. If they
+// are not loaded yet, it follows the plan anyway, and has them loaded for the next list.
 func (l *lister) collect(p plan) error {
 	r := l.r
 	// Cached visibility describes an actor's plain read access to stored records.
@@ -44,14 +46,21 @@ func (l *lister) collect(p plan) error {
 	if err != nil {
 		return err
 	}
-	attempt := *l
-	attempt.maxReads = 4*l.pageSize + records/columnRowsPerRecordRead
-	if p.ordered || p.selective || records <= attempt.maxReads {
-		if err := attempt.collectByPlan(p); !errors.Is(err, errTooManyReads) {
+	maxReads := 4*l.pageSize + records/columnRowsPerRecordRead
+	if records <= maxReads {
+		return l.collectByPlan(p)
+	}
+	if p.ordered && l.q.Offset+l.pageSize < maxReads {
+		attempt := *l
+		attempt.readsPerMatch = maxReads / (l.q.Offset + l.pageSize)
+		if err := attempt.collectInOrder(p); !errors.Is(err, errTooFewMatches) {
 			*l = attempt
 			return err
 		}
 		l.scanned = attempt.scanned
+	}
+	if p.selective && l.selectsAtMost(p, maxReads) {
+		return l.collectByPlan(p)
 	}
 	def := &report.List{Entity: l.q.Entity, Where: l.q.Where, Order: l.order.terms(), IDDesc: l.order.idDesc,
 		After: l.from, Offset: l.q.Offset, Limit: l.pageSize + 1}
@@ -69,6 +78,15 @@ func (l *lister) collect(p plan) error {
 	}
 	l.scanned += records / columnRowsPerRecordRead
 	return l.collectFromColumns(s, def)
+}
+
+// selectsAtMost reports whether the ranges of a selective plan have at most n rows in the base.
+func (l *lister) selectsAtMost(p plan, n int) bool {
+	rows := rowCounter{ranges: p.ranges, bucket: l.r.base.rows.bucket(spaceIndex, l.q.Entity.ID, p.index.ID)}
+	for n >= 0 && rows.next() {
+		n--
+	}
+	return n >= 0
 }
 
 // isUnfitForLists reports whether a column would be too large, or could not decide a filter.
