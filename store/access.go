@@ -87,7 +87,10 @@ func (r *Reader) siteHoldsAllRecords(scope *access.Scope) bool {
 		held, err := scope.HoldsTerritory(t)
 		return held && err == nil || t >= crm.FirstCredentialTerritory // no scope shows credentials
 	}
-	for t := range r.base.territoriesIn(spaceFeed, spaceTombstoneFeed) {
+	stored, _ := r.base.db.feedTerritories.get(&r.base.transaction, func() ([]crm.TerritoryID, error) {
+		return slices.Collect(r.base.territoriesIn(spaceFeed, spaceTombstoneFeed)), nil
+	})
+	for _, t := range stored {
 		if !holds(t) {
 			return false
 		}

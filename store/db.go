@@ -2,6 +2,7 @@ package store
 
 import (
 	"os"
+	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -15,6 +16,8 @@ type DB struct {
 
 	rev, timeline, schemaGeneration memo[uint64]
 	lineage                         memo[crm.Lineage]
+	territoryNumbers                memo[*sync.Map] // crm.TerritoryID by code, for the codes that were found
+	feedTerritories                 memo[[]crm.TerritoryID]
 }
 
 // Open opens the base file at path, creating it if needed. Errors include the path and a suggested fix.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"iter"
+	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -126,6 +127,22 @@ func (r *Reader) TerritoryByCode(code string) (crm.TerritoryID, bool, error) {
 	case string(crm.HomeHeadOffice):
 		return crm.HeadOffice, true, nil
 	}
+	if r.scope != nil || r.unsaved != nil || r.isWritable() || r.overlay != nil && r.overlay.hasOverlayForEntity(crm.EntityTerritory) {
+		return r.lookUpTerritory(code)
+	}
+	// Every read for a user asks for all territories of their site.
+	known, _ := r.base.db.territoryNumbers.get(&r.base.transaction, func() (*sync.Map, error) { return new(sync.Map), nil })
+	if number, ok := known.Load(code); ok {
+		return number.(crm.TerritoryID), true, nil
+	}
+	number, ok, err := r.lookUpTerritory(code)
+	if ok {
+		known.Store(code, number)
+	}
+	return number, ok, err
+}
+
+func (r *Reader) lookUpTerritory(code string) (crm.TerritoryID, bool, error) {
 	e := r.Schema().EntityByID(crm.EntityTerritory)
 	id, ok, err := r.Lookup(e, e.FieldByID(crm.TerritoryCode), crm.TextValue(code))
 	if err != nil || !ok {
