@@ -19,7 +19,10 @@ func compareOverlaySummary(t *testing.T, r *Reader) error {
 		}
 		territories[rec.Territory]++
 	}
-	for range r.Scan(r.Schema().EntityByID(entityAccount)) {
+	for _, err := range r.Scan(r.Schema().EntityByID(entityAccount)) {
+		if err != nil {
+			return err
+		}
 		live++
 	}
 	withOverlaySummary(r, func(s *overlaySummary) {
