@@ -2,19 +2,14 @@ package agent
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/dirowner"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -62,40 +57,15 @@ type restoreFunc func(context.Context, config.Settings, config.Env) (datadir.Res
 
 // restoreFile restores a local file. If only the admin can read it, the directory's owner gets a temporary copy.
 func restoreFile(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, file string) error {
-	if f, err := os.Open(file); err == nil {
-		f.Close()
-	} else if errors.Is(err, fs.ErrPermission) {
-		dir, err := os.MkdirTemp(s.Dir, recovery.UnpackPattern)
-		if err != nil {
-			return cli.LocalError("restore into", s.Dir, err)
-		}
-		defer os.RemoveAll(dir)
-		copied := filepath.Join(dir, filepath.Base(file))
-		if err := copyAdminFile(file, copied); err != nil {
-			return cli.LocalError("copy", file, err)
-		}
-		file = copied
+	readable, remove, err := recovery.ReadableFile(s.Dir, file)
+	if err != nil {
+		return cli.LocalError("copy", file, err)
 	}
+	defer remove()
 	restore := func(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
-		return recovery.Restore(ctx, s, file, env)
+		return recovery.Restore(ctx, s, readable, env)
 	}
-	return confirmAndRestore(c, cmd, rf, s, file, restore, nil)
-}
-
-// copyAdminFile refuses a link out of the directory of from, because the service's user may be able to write there.
-func copyAdminFile(from, to string) error {
-	open := func() (*os.File, error) { return os.OpenInRoot(filepath.Dir(from), filepath.Base(from)) }
-	in, err := dirowner.With(dirowner.Admin, open)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(out, in)
-	return errors.Join(err, out.Close())
+	return confirmAndRestore(c, cmd, rf, s, readable, restore, nil)
 }
 
 func confirmAndRestore(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string, restore restoreFunc, keys *fieldcrypt.Ring) error {
