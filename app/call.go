@@ -89,7 +89,7 @@ func (rd *Reader) SearchHit(e *crm.Entity, rec *crm.Record) api.SearchHit {
 	return api.SearchHit{ID: rd.Disclose(e.Name, rec.ID), Entity: e.Name, Title: e.TitleOf(rec), ETag: rd.Version(rec).String()}
 }
 
-// UserRecord returns the record of the caller, or nil if the caller is not a user.
+// UserRecord returns the record of the caller, or nil if the caller is not a user. It must not be modified.
 func (rd *Reader) UserRecord() (*crm.Record, error) {
 	e := rd.Schema().Entity("user")
 	if e == nil || e.Field(field.Email) == nil || !e.Field(field.Email).Unique {
@@ -99,7 +99,7 @@ func (rd *Reader) UserRecord() (*crm.Record, error) {
 	if !found || err != nil {
 		return nil, err
 	}
-	return rd.Record(e.ID, id)
+	return rd.SharedRecord(e.ID, id)
 }
 
 // Read calls [App.Read] with the call's caller and consistency level.

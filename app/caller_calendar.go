@@ -1,7 +1,6 @@
 package app
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -71,7 +70,7 @@ var regionsByFirstWeekday = map[time.Weekday]string{
 func firstWeekday(locales []string, country string) time.Weekday {
 	region := regionOf(locales, country).String()
 	for day, regions := range regionsByFirstWeekday {
-		if slices.Contains(strings.Fields(regions), region) {
+		if strings.Contains(regions, region) {
 			return day
 		}
 	}

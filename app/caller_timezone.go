@@ -132,7 +132,7 @@ func (p profile) find(entity, field string, v crm.Value) (*crm.Record, error) {
 	if !ok || err != nil {
 		return nil, err
 	}
-	return p.rd.Record(e.ID, id)
+	return p.rd.SharedRecord(e.ID, id)
 }
 
 func (p profile) zone(c Caller) *time.Location {

@@ -63,28 +63,19 @@ func (n *Node) openSignIn() error {
 	return nil
 }
 
-// checkTokenSite returns an error if a token belongs to a user who may no longer sign in at this node.
-func (n *Node) checkTokenSite(t auth.TokenEntry) error {
-	if n.authenticator == nil || !access.NeedsAuthorization(t.Actor) || access.IsCustomer(t.Actor) {
-		return nil
-	}
-	err := n.authenticator.CheckTokenSite(context.Background(), t.Actor)
-	if crm.CodeOf(err) == crm.CodeForbidden {
-		return &auth.Error{Code: auth.CodeTokenUnknown,
-			Msg: "this token's user may no longer sign in at this site: " +
-				"ask an administrator for a token for the user's own site or for a master"}
-	}
-	return err
-}
-
 // checkNotRevoked returns an error if a user's token does not have the user's current token generation, which
-// changes with every revocation. The token of a deactivated or deleted user passes the check, because that
-// user has no permissions.
+// changes with every revocation, or if the user may no longer sign in at this node. The token of a deactivated or
+// deleted user passes the check, because that user has no permissions.
 func (n *Node) checkNotRevoked(t auth.TokenEntry) error {
 	if n.authenticator == nil || !access.NeedsAuthorization(t.Actor) || access.IsCustomer(t.Actor) {
 		return nil
 	}
 	generation, err := n.authenticator.TokenGeneration(context.Background(), t.Actor)
+	if crm.CodeOf(err) == crm.CodeForbidden {
+		return &auth.Error{Code: auth.CodeTokenUnknown,
+			Msg: "this token's user may no longer sign in at this site: " +
+				"ask an administrator for a token for the user's own site or for a master"}
+	}
 	if err == nil && generation != "" && t.Generation != generation {
 		err = &auth.Error{Code: auth.CodeTokenUnknown,
 			Msg: "this token was revoked when its user set a password or was signed out everywhere, " +
@@ -97,9 +88,6 @@ func (n *Node) authenticate(header string) (string, error) {
 	t, err := n.tokens.Find(header)
 	if err == nil {
 		err = n.checkNotRevoked(t)
-	}
-	if err == nil {
-		err = n.checkTokenSite(t)
 	}
 	return t.Actor, err
 }

@@ -56,7 +56,7 @@ func (r *Reader) ForAction(a access.Action) (*Reader, error) {
 func (r *Reader) readable() *Reader { return cmp.Or(r.beforeAction, r) }
 
 func (r *Reader) as(actor string, action access.Action, breakGlass *crm.Record, limit access.TerritoryLimit) (*Reader, error) {
-	scope, err := access.ForAction(r, actor, action, breakGlass)
+	scope, err := access.ForAction(sharedView{r}, actor, action, breakGlass)
 	if err != nil {
 		return r, err
 	}
@@ -108,18 +108,24 @@ func (r *Reader) siteHoldsAllRecords(scope *access.Scope) bool {
 func (r *Reader) ShowsAll(e crm.EntityID) bool { return r.scope == nil || r.scope.CanReadAll(e) }
 
 // Coverage returns the part of e's records that the Reader shows, and the records of all territories that are not
-// reserved. branch is the site of this node, or "" for a master.
+// reserved, which must not be modified. branch is the site of this node, or "" for a master.
 func (r *Reader) Coverage(e *crm.Entity, branch string) (access.Coverage, map[crm.TerritoryID]*crm.Record, error) {
-	territories := map[crm.TerritoryID]*crm.Record{}
-	for t, err := range r.base.Scan(crm.EntityTerritory) {
-		if err != nil {
-			return access.Coverage{}, nil, err
+	territories, err := r.base.db.territories.get(&r.base.transaction, func() (map[crm.TerritoryID]*crm.Record, error) {
+		territories := map[crm.TerritoryID]*crm.Record{}
+		for t, err := range r.base.Scan(crm.EntityTerritory) {
+			if err != nil {
+				return nil, err
+			}
+			if id := crm.TerritoryID(t.Value(crm.TerritoryNumber).Int()); id >= crm.FirstTerritory {
+				territories[id] = t
+			}
 		}
-		if id := crm.TerritoryID(t.Value(crm.TerritoryNumber).Int()); id >= crm.FirstTerritory {
-			territories[id] = t
-		}
+		return territories, nil
+	})
+	if err != nil {
+		return access.Coverage{}, nil, err
 	}
-	c, err := access.CoverageOf(r.Unscoped(), r.scope, e, branch, slices.Collect(maps.Keys(territories)))
+	c, err := access.CoverageOf(sharedView{r.Unscoped()}, r.scope, e, branch, slices.Collect(maps.Keys(territories)))
 	return c, territories, err
 }
 

@@ -13,10 +13,12 @@ type DB struct {
 	schemas schemaCache
 	digests digestCache
 	records recordCache
+	keys    keyHints
 
 	rev, timeline, schemaGeneration memo[uint64]
 	lineage                         memo[crm.Lineage]
 	territoryNumbers                memo[*sync.Map] // crm.TerritoryID by code, for the codes that were found
+	territories                     memo[map[crm.TerritoryID]*crm.Record]
 	feedTerritories                 memo[[]crm.TerritoryID]
 }
 

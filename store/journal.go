@@ -16,10 +16,10 @@ type Journal struct {
 
 // journalMemos holds the values that every read needs.
 type journalMemos struct {
-	identity   memo[Identity]
-	depth      memo[Depth]
-	hasOverlay memo[bool]
-	summary    overlaySummary
+	identity memo[Identity]
+	depth    memo[Depth]
+	entities memo[[]crm.EntityID] // those with records in the overlay
+	summary  overlaySummary
 }
 
 // OpenJournal opens the journal file at path and creates it if there is none.

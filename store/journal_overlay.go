@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"iter"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store/internal/checksum"
@@ -147,11 +148,30 @@ func (tx *JournalTx) OverlayIntact() bool {
 
 // HasOverlay reports whether any record is in the overlay.
 func (tx *JournalTx) HasOverlay() bool {
-	has, _ := tx.memos.hasOverlay.get(&tx.transaction, func() (bool, error) {
-		k, _ := tx.topBucket(bucketOverlay).Cursor().First()
-		return k != nil, nil
+	if !tx.Writable() {
+		return len(tx.overlayEntities()) > 0
+	}
+	k, _ := tx.topBucket(bucketOverlay).Cursor().First()
+	return k != nil
+}
+
+// overlayEntities returns the entities that have records in the overlay. The caller must not modify the result.
+func (tx *JournalTx) overlayEntities() []crm.EntityID {
+	entities, _ := tx.memos.entities.get(&tx.transaction, func() (entities []crm.EntityID, _ error) {
+		c := tx.topBucket(bucketOverlay).Cursor()
+		for k, _ := c.First(); k != nil; {
+			var whole [recordKeySize]byte // a corrupt key can be shorter
+			copy(whole[:], k)
+			e := recordKeyAt(whole[:]).Entity
+			if slices.Contains(entities, e) { // or out of order
+				break
+			}
+			entities = append(entities, e)
+			k, _ = c.Seek(entityKey(e + 1))
+		}
+		return entities, nil
 	})
-	return has
+	return entities
 }
 
 // HasOverlayOf reports whether the overlay has any record of entity e.
@@ -163,13 +183,16 @@ func (tx *JournalTx) hasOverlayForEntity(e crm.EntityID) bool {
 	if e == 0 {
 		return tx.HasOverlay()
 	}
+	if !tx.Writable() {
+		return slices.Contains(tx.overlayEntities(), e)
+	}
 	key := entityKey(e)
 	k, _ := tx.topBucket(bucketOverlay).Seek(key, prefixEnd(key))
 	return bytes.HasPrefix(k, key)
 }
 
 func (tx *JournalTx) hasOverlay(k RecordKey) bool {
-	return tx.topBucket(bucketOverlay).Has(tx.recordKey(k))
+	return (tx.Writable() || tx.hasOverlayForEntity(k.Entity)) && tx.topBucket(bucketOverlay).Has(tx.recordKey(k))
 }
 
 // OverlayKeys yields the keys of all overlay records, ordered by entity and ID. Do not write to the

@@ -148,21 +148,11 @@ func (r *Reader) lookUpTerritory(code string) (crm.TerritoryID, bool, error) {
 	if err != nil || !ok {
 		return 0, false, err
 	}
-	t, err := r.Record(crm.EntityTerritory, id)
+	t, err := r.SharedRecord(crm.EntityTerritory, id)
 	if err != nil {
 		return 0, false, err
 	}
 	return crm.TerritoryID(t.Value(crm.TerritoryNumber).Int()), true, nil
-}
-
-// Title returns the record's display name, or "" if the record does not exist.
-func (r *Reader) Title(e crm.EntityID, id crm.RecordID) (string, error) {
-	rec, err := r.Record(e, id)
-	def := r.Schema().EntityByID(e)
-	if err != nil || rec == nil || def == nil {
-		return "", err
-	}
-	return def.TitleOf(rec), nil
 }
 
 // Scan yields all live records of the entity in ID order.

@@ -14,6 +14,14 @@ func (r *Reader) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (crm.RecordID,
 	if v.IsNull() {
 		return crm.RecordID{}, false, nil
 	}
+	hasPending := r.unsaved != nil || r.overlay != nil && r.overlay.hasOverlayForEntity(e.ID)
+	if !f.Unique || r.base.Writable() || hasPending {
+		return lookUpInIndex(r, e, f, v)
+	}
+	return r.base.db.keys.lookUp(r, e, f, v)
+}
+
+func lookUpInIndex(r *Reader, e *crm.Entity, f *crm.Field, v crm.Value) (crm.RecordID, bool, error) {
 	for rec, err := range r.Having(e, f, v) {
 		if err != nil {
 			return crm.RecordID{}, false, err

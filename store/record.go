@@ -15,15 +15,35 @@ import (
 func (tx *Tx) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	k := RecordKey{e, id}
 	if tx.sharesRecords {
-		if cached, _ := tx.db.records.get(&tx.transaction, k); cached.decoded != nil {
-			return cached.decoded, nil
-		}
+		return tx.sharedRecord(k)
 	}
 	s, err := tx.storedRecord(k)
-	if tx.sharesRecords && liveCount(s.record) > 0 && len(s.body) <= maxCachedRecordBytes {
+	return s.record, err
+}
+
+// sharedRecord is like Record, but uses the recordCache.
+func (tx *Tx) sharedRecord(k RecordKey) (*crm.Record, error) {
+	if cached, _ := tx.db.records.get(&tx.transaction, k); cached.decoded != nil {
+		return cached.decoded, nil
+	}
+	s, err := tx.storedRecord(k)
+	if !tx.Writable() && liveCount(s.record) > 0 && len(s.body) <= maxCachedRecordBytes {
 		tx.db.records.put(&tx.transaction, k, cachedRecord{encoded: string(s.body), decoded: s.record})
 	}
 	return s.record, err
+}
+
+// sharedEncoding is like EncodedRecord, but uses the recordCache. It returns "" if there is no live record.
+func (tx *Tx) sharedEncoding(k RecordKey) (string, error) {
+	if cached, ok := tx.db.records.get(&tx.transaction, k); ok {
+		return cached.encoded, nil
+	}
+	body, err := tx.EncodedRecord(k.Entity, k.ID)
+	encoded := string(body)
+	if encoded != "" && err == nil && len(encoded) <= maxCachedRecordBytes {
+		tx.db.records.put(&tx.transaction, k, cachedRecord{encoded: encoded})
+	}
+	return encoded, err
 }
 
 // ShareRecords lets Record return cached records, which the caller must not modify. It suits the validation of

@@ -13,7 +13,8 @@ const (
 	maxCachedRecordBytes = 4 << 10 // of the encoding
 )
 
-// A recordCache holds live records that lists have reached through an index. The records of a list are
+// A recordCache holds live records that lists have reached through an index, and those of [Reader.SharedRecord] and
+// [Reader.Title]. The records of a list are
 // scattered over the file, so finding and decoding them is most of its cost, and users open the same lists
 // again and again. When the cache is full, it evicts random records.
 //

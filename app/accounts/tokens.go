@@ -56,9 +56,6 @@ func (s *Service) CreateToken(entity string) func(context.Context, *app.Call, ap
 		}
 		generation := ""
 		if s.Authenticator != nil {
-			if err := s.Authenticator.CheckTokenSite(ctx, out.Actor); err != nil {
-				return out, err
-			}
 			if generation, err = s.Authenticator.TokenGeneration(ctx, out.Actor); err != nil {
 				return out, err
 			}

@@ -422,10 +422,20 @@ func (a *Authenticator) LastAuthenticated(ctx context.Context, email string, sin
 
 // TokenGeneration returns the current token generation of the user with that email address. Only tokens of that
 // generation are valid. It changes with every revocation, and when the address is reassigned to another user. It
-// is "" if no active user has the address.
+// is "" if no active user has the address. The error has code forbidden if the user may not sign in at this node, and so
+// may not have a token for it either.
 func (a *Authenticator) TokenGeneration(ctx context.Context, email string) (string, error) {
 	var usr User
-	err := a.read(ctx, func(rd *store.Reader) (err error) { usr, err = userByEmail(rd, email); return err })
+	err := a.read(ctx, func(rd *store.Reader) (err error) {
+		if usr, err = userByEmail(rd, email); usr.ID.IsZero() || err != nil {
+			return err
+		}
+		if ok, err := a.maySignIn(rd, usr.ID); ok || err != nil {
+			return err
+		}
+		return &crm.Error{Code: crm.CodeForbidden, Item: email, Message: "this user may not sign in at " + a.cfg.Branch +
+			": use the user's own site or a master, or ask head office to add this site with `tradepost user edit --signin-sites`"}
+	})
 	if usr.ID.IsZero() {
 		return "", err
 	}

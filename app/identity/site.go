@@ -16,7 +16,7 @@ func (a *Authenticator) maySignIn(rd *store.Reader, user crm.RecordID) (bool, er
 	if a.cfg.Branch == "" {
 		return true, nil
 	}
-	r, err := rd.Record(rd.Schema().Entity("user").ID, user)
+	r, err := rd.SharedRecord(rd.Schema().Entity("user").ID, user)
 	if r == nil || err != nil {
 		return false, err
 	}
@@ -31,25 +31,6 @@ func (a *Authenticator) checkSite(ctx context.Context, user crm.RecordID) error 
 			return errBadCredentials
 		}
 		return err
-	})
-}
-
-// CheckTokenSite returns an error with code forbidden if the actor is an active user who may not sign in at
-// this node, and so may not have a token for it either.
-func (a *Authenticator) CheckTokenSite(ctx context.Context, actor string) error {
-	if a.cfg.Branch == "" {
-		return nil
-	}
-	return a.read(ctx, func(rd *store.Reader) error {
-		usr, err := userByEmail(rd, actor)
-		if usr.ID.IsZero() || err != nil {
-			return err
-		}
-		if ok, err := a.maySignIn(rd, usr.ID); ok || err != nil {
-			return err
-		}
-		return &crm.Error{Code: crm.CodeForbidden, Item: actor, Message: "this user may not sign in at " + a.cfg.Branch +
-			": use the user's own site or a master, or ask head office to add this site with `tradepost user edit --signin-sites`"}
 	})
 }
 

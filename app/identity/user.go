@@ -73,7 +73,7 @@ func activeUser(rd *store.Reader, id crm.RecordID) (User, error) {
 	if e == nil {
 		return User{}, nil
 	}
-	r, err := rd.Record(e.ID, id)
+	r, err := rd.SharedRecord(e.ID, id)
 	if r == nil || r.Deleted || err != nil {
 		return User{}, err
 	}

@@ -167,10 +167,12 @@ func (t *Tokens) Find(header string) (TokenEntry, error) {
 	hash := HashBearer(token)
 	t.mu.RLock()
 	defer t.mu.RUnlock()
+	// The time of the search can reveal only the start of a hash, from which no token can be derived.
 	found := -1
 	for i := range t.entries {
-		equal := subtle.ConstantTimeCompare(hash[:], t.entries[i].hash[:])
-		found = subtle.ConstantTimeSelect(equal, i, found)
+		if stored := &t.entries[i].hash; stored[0] == hash[0] && subtle.ConstantTimeCompare(hash[:], stored[:]) == 1 {
+			found = i
+		}
 	}
 	if found < 0 {
 		return TokenEntry{}, newError(CodeTokenUnknown, "unknown bearer token: it was revoked or belongs to another node; ask an administrator for a new one")
