@@ -34,6 +34,7 @@ type quote struct {
 var (
 	rateFigure     = regexp.MustCompile(`([\d,]+(?: \w+)?/s)`)
 	durationFigure = regexp.MustCompile(`([\d.]+ [nµm]?s)\b`) // the first duration, which is the p50 of a comparison
+	usersFigure    = regexp.MustCompile(`^([\d,]+) users`)
 	bytesFigure    = regexp.MustCompile(`^([\d.]+ (?:B|MB a day|MiB))(?:[ ;,]|$)`)
 )
 
@@ -58,6 +59,7 @@ var summaryQuotes = []struct {
 }
 
 var capacityQuotes = []quote{
+	{"Users of a branch with 500,000 records, p99 within 100 ms", opWorkdayUsers, 0, usersFigure},
 	{"Edits committed by three masters, one client", opConsensus, 1, rateFigure},
 	{"Edits committed by three masters, 64 clients", opConsensus, 64, rateFigure},
 	{"Edits saved by a replica, one client", opCommit, 1, rateFigure},

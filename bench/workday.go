@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -79,6 +80,7 @@ func (b *bench) tryUsers(ctx context.Context, w *workplace, users int) (served b
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
+	defer debug.SetGCPercent(debug.SetGCPercent(2000)) // the collections of the clients would count as latency of the branch
 	log, start, interval := new(dayLog), time.Now(), b.workday.interval
 	for i, e := range w.staff[:users] {
 		first := start.Add(interval * time.Duration(i) / time.Duration(users))

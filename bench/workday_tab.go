@@ -2,9 +2,9 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	cryptorand "crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -177,19 +177,15 @@ func (t *tab) listen(ctx context.Context) error {
 	defer body.Close()
 	lines := bufio.NewScanner(body)
 	for lines.Scan() {
-		data, ok := strings.CutPrefix(lines.Text(), "data: ")
-		if !ok {
-			continue
-		}
-		var event struct{ Entity, Reason string }
-		if err := json.Unmarshal([]byte(data), &event); err != nil || event.Reason != "" {
-			return fmt.Errorf("the change stream ended with %s", data)
-		}
-		if event.Entity != "" {
+		line := lines.Bytes() // decoding each event for every user would take a tenth of the machine
+		if rest, ok := bytes.CutPrefix(line, []byte(`data: {"entity":"`)); ok {
+			entity, _, _ := bytes.Cut(rest, []byte(`"`))
 			t.log.events.Add(1)
 			t.mu.Lock()
-			t.changed[event.Entity] = true
+			t.changed[string(entity)] = true
 			t.mu.Unlock()
+		} else if bytes.HasPrefix(line, []byte(`data: {"`)) {
+			return fmt.Errorf("the change stream sent %s", line)
 		}
 	}
 	return errors.Join(errors.New("the change stream ended"), lines.Err())
