@@ -18,13 +18,14 @@ const (
 	ScopeChanged                              // the change affects the visibility of other records
 )
 
-// VisibilityChange reports how the last change to a record affects what r's user can see. The record may
+// VisibilityChange reports how a change, and those that have followed it, affect what r's user can see. The record may
 // no longer be on this node.
-func (r *Reader) VisibilityChange(e crm.EntityID, id crm.RecordID) (VisibilityChange, error) {
+func (r *Reader) VisibilityChange(c crm.Change) (VisibilityChange, error) {
+	e, id := c.Entity, c.Record
 	if r.scope == nil {
 		return Visible, nil
 	}
-	current, err := r.unrestrictedReader.Record(e, id)
+	current, err := r.unrestrictedReader.SharedRecord(e, id)
 	switch {
 	case err != nil:
 		return NotVisible, err
@@ -43,25 +44,33 @@ func (r *Reader) VisibilityChange(e crm.EntityID, id crm.RecordID) (VisibilityCh
 	if ok, err := canSee(current); ok || err != nil {
 		return Visible, err
 	}
-	previous, err := r.unrestrictedReader.previousVersion(current, map[crm.RecordRef]bool{})
-	if previous == nil || err != nil {
+	history, err := r.unrestrictedReader.HistoryUpTo(current, maxUnreportedChanges)
+	if err != nil {
 		return NotVisible, err
 	}
-	if ok, err := canSee(previous); !ok || err != nil {
-		return NotVisible, err
+	version := current
+	for _, replaced := range history {
+		if version, err = r.unrestrictedReader.previousVersion(version, replaced, map[crm.RecordRef]bool{}); err != nil {
+			return NotVisible, err
+		}
+		if ok, err := canSee(version); ok || err != nil {
+			return NoLongerVisible, err
+		}
+		if version.Stamp.Rev < c.Rev {
+			break
+		}
 	}
-	return NoLongerVisible, nil
+	return NotVisible, nil
 }
 
-// previousVersion returns the record as it was before its last change, or nil if that is unknown.
+// maxUnreportedChanges is how often a record may change before VisibilityChange is called for the first of the changes.
+const maxUnreportedChanges = 16
+
+// previousVersion returns the record as it was before its last change, given the parts that this replaced.
 // visited holds the descendants that led to it, because parent links may form a cycle.
-func (r *Reader) previousVersion(current *crm.Record, visited map[crm.RecordRef]bool) (*crm.Record, error) {
+func (r *Reader) previousVersion(current, replaced *crm.Record, visited map[crm.RecordRef]bool) (*crm.Record, error) {
 	visited[current.Ref()] = true
-	history, err := r.History(current)
-	if len(history) == 0 || err != nil {
-		return nil, err
-	}
-	previous := current.BeforeLastChange(history[0])
+	previous := current.BeforeLastChange(replaced)
 	if current.Entered != current.Stamp.Rev {
 		return previous, nil
 	}
@@ -79,13 +88,15 @@ func (r *Reader) previousVersion(current *crm.Record, visited map[crm.RecordRef]
 			return previous, err
 		}
 		if parent.Stamp.Rev == current.Stamp.Rev && !visited[parent.Ref()] {
-			if before, err := r.previousVersion(parent, visited); before != nil || err != nil {
-				parent = before
+			history, err := r.HistoryUpTo(parent, 1)
+			if len(history) > 0 && err == nil {
+				parent, err = r.previousVersion(parent, history[0], visited)
+			}
+			if err != nil {
+				return nil, err
 			}
 		}
-		if parent != nil {
-			previous.Territory = parent.Territory
-		}
+		previous.Territory = parent.Territory
 	}
 	return previous, nil
 }

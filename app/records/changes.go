@@ -22,7 +22,7 @@ type Subscription struct {
 	// SessionToken is the node's position when the subscription started. Every later change arrives on
 	// Changes.
 	SessionToken crm.SessionToken
-	// Changes is not filtered: pass each change to Event. It is closed when the context ends, or
+	// Changes is not filtered: pass the changes to Events. It is closed when the context ends, or
 	// earlier if the receiver is too slow.
 	Changes <-chan crm.Change
 
@@ -50,17 +50,22 @@ func Subscribe(ctx context.Context, c *app.Call, in ChangesInput) (*Subscription
 	return s, nil
 }
 
-// Event converts a change to an event for the caller, or returns nil if the caller may not see it. The
-// error is [ErrPermissionsChanged] or a read error.
-func (s *Subscription) Event(ctx context.Context, c crm.Change) (ev *api.ChangeEvent, err error) {
-	if !s.includes(c.Entity) {
-		return nil, nil
+// Events converts changes to events, without those that the caller may not see. The error is [ErrPermissionsChanged] or
+// a read error, and comes with the events that precede it.
+func (s *Subscription) Events(rd *app.Reader, changes []crm.Change) (events []*api.ChangeEvent, err error) {
+	for _, c := range changes {
+		if !s.includes(c.Entity) {
+			continue
+		}
+		ev, err := changeEvent(rd, c)
+		if err != nil {
+			return events, err
+		}
+		if ev != nil {
+			events = append(events, ev)
+		}
 	}
-	err = s.call.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
-		ev, err = changeEvent(rd, c)
-		return err
-	})
-	return ev, err
+	return events, nil
 }
 
 func (s *Subscription) includes(id crm.EntityID) bool {
@@ -70,7 +75,7 @@ func (s *Subscription) includes(id crm.EntityID) bool {
 func changeEvent(rd *app.Reader, c crm.Change) (ev *api.ChangeEvent, err error) {
 	visibility := store.Visible
 	if access.NeedsAuthorization(rd.Actor) {
-		visibility, err = rd.VisibilityChange(c.Entity, c.Record)
+		visibility, err = rd.VisibilityChange(c)
 	}
 	switch {
 	case err != nil || visibility == store.NotVisible:

@@ -1,11 +1,12 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
+	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -14,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel/phone"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 const mediaEventStream = "text/event-stream"
@@ -21,13 +23,49 @@ const mediaEventStream = "text/event-stream"
 // eventWriteTimeout is the write timeout for one batch of server-sent events.
 const eventWriteTimeout = 30 * time.Second
 
-// Every change goes to every stream, and checking the caller's credentials and writing to the connection cost more
-// than the event. A busy stream therefore does both once for a batch of changes.
+// eventBatchBytes is the size at which a batch of missed changes is sent.
+const eventBatchBytes = 16 << 10
+
+// The rate of a streamPacer.
 const (
-	eventBatchBurst    = 8 // batches that a quiet stream sends without delay
-	eventBatchInterval = 250 * time.Millisecond
-	eventBatchBytes    = 16 << 10 // a batch of this size is sent at once
+	eventBatchesPerSecond = 500 // or one for each stream, if that is more
+	eventBatchBurst       = 16
 )
+
+// A streamPacer lets a node's change streams take turns. Every change goes to every stream, and checking the caller's
+// credentials and writing to the connection cost more than many events. A stream therefore sends all changes that arrive
+// before its turn as one batch. It waits at most 2 ms for each open stream, and about a second in all.
+type streamPacer struct {
+	turns *rate.Limiter
+
+	mu      sync.Mutex // protects streams
+	streams int
+}
+
+func newStreamPacer() *streamPacer {
+	return &streamPacer{turns: rate.NewLimiter(eventBatchesPerSecond, eventBatchBurst)}
+}
+
+// add changes the number of open streams.
+func (p *streamPacer) add(n int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.streams += n
+	p.turns.SetLimit(rate.Limit(max(eventBatchesPerSecond, p.streams)))
+}
+
+// batch waits for a turn, and returns first with the changes that have arrived by then. The error is that of ctx.
+func (p *streamPacer) batch(ctx context.Context, first crm.Change, rest <-chan crm.Change) ([]crm.Change, error) {
+	if err := p.turns.Wait(ctx); err != nil {
+		return nil, err
+	}
+	waiting := len(rest)
+	changes := append(make([]crm.Change, 0, 1+waiting), first)
+	for range waiting {
+		changes = append(changes, <-rest)
+	}
+	return changes, nil
+}
 
 type changesInput struct {
 	records.ChangesInput
@@ -76,20 +114,22 @@ func (s *Server) streamChanges(x *exchange, in changesInput) error {
 	}
 	heartbeat := time.NewTicker(s.cfg.HeartbeatInterval)
 	defer heartbeat.Stop()
-	batches := rate.NewLimiter(rate.Every(eventBatchInterval), eventBatchBurst)
-	var batchDue <-chan time.Time
+	if in.Entity == "" {
+		out.pops = pops
+	}
+	s.streams.add(1)
+	defer s.streams.add(-1)
 	for ok := out.send("ready", sessionToken, struct{}{}); ok; {
 		select {
 		case c, open := <-sub.Changes:
-			if !open && ctx.Err() == nil {
-				out.sendReload("the client could not keep up with the changes")
+			if !open {
+				if ctx.Err() == nil {
+					out.sendReload("the client could not keep up with the changes")
+				}
+				return nil
 			}
-			ok = open && out.addChange(sub.Event(ctx, c)) && (in.Entity != "" || out.sendCall(pops.For(ctx, c)))
-			if batchDue == nil { // also for a change that the caller cannot see, which may have ended their access
-				batchDue = time.After(batches.Reserve().Delay())
-			}
-		case <-batchDue:
-			ok, batchDue = out.flush(), nil
+			changes, err := s.streams.batch(ctx, c, sub.Changes)
+			ok = err == nil && out.sendChanges(ctx, changes)
 		case <-heartbeat.C:
 			ok = out.send("heartbeat", "", struct{}{})
 		case <-ctx.Done():
@@ -105,30 +145,37 @@ func (s *Server) streamChanges(x *exchange, in changesInput) error {
 type eventStream struct {
 	x     *exchange
 	sub   *records.Subscription
+	pops  *phone.Pops // nil if the stream has no calls
 	batch []byte
 }
 
-func (e *eventStream) addChange(ev *api.ChangeEvent, err error) bool {
+// sendChanges sends the changes and calls that the caller may see. Even if there are none, it checks the caller's access.
+func (e *eventStream) sendChanges(ctx context.Context, changes []crm.Change) bool {
+	err := e.x.call.ReadAt(ctx, app.Local, func(rd *app.Reader) error {
+		events, err := e.sub.Events(rd, changes)
+		for _, ev := range events {
+			e.add("change", e.sub.ResumeToken(ev), ev)
+		}
+		if e.pops == nil {
+			return err
+		}
+		calls, callErr := e.pops.For(rd, changes)
+		for _, call := range calls {
+			e.add("call", "", call)
+		}
+		return cmp.Or(err, callErr)
+	})
 	switch {
+	case !e.flush(): // a read also fails if the caller has lost access
 	case errors.Is(err, records.ErrPermissionsChanged):
 		e.sendReload(err.Error())
-		return false
 	case err != nil:
-		if !e.flush() { // a read also fails if the caller has lost access
-			return false
-		}
 		e.x.server.log.Warn("cannot read a record for the change stream", "error", err)
-	case ev != nil:
-		e.add("change", e.sub.ResumeToken(ev), ev)
+		e.sendReload("the node could not read a changed record")
+	default:
+		return true
 	}
-	return e.flushIfFull()
-}
-
-func (e *eventStream) sendCall(call *api.Call, err error) bool {
-	if err != nil {
-		e.x.server.log.Warn("cannot read a call for the change stream", "error", err)
-	}
-	return call == nil || e.send("call", "", call)
+	return false
 }
 
 func (e *eventStream) sendReload(reason string) {
@@ -145,10 +192,11 @@ func (e *eventStream) add(name, id string, data any) {
 	if err != nil {
 		panic("httpapi: cannot encode event: " + err.Error())
 	}
+	e.batch = append(append(e.batch, "event: "...), name...)
 	if id != "" {
-		id = "\nid: " + id
+		e.batch = append(append(e.batch, "\nid: "...), id...)
 	}
-	e.batch = fmt.Appendf(e.batch, "event: %s%s\ndata: %s\n\n", name, id, b)
+	e.batch = append(append(append(e.batch, "\ndata: "...), b...), "\n\n"...)
 }
 
 func (e *eventStream) flushIfFull() bool { return len(e.batch) < eventBatchBytes || e.flush() }

@@ -47,6 +47,7 @@ type Server struct {
 	metrics     *metrics
 	limiter     *rateLimiter
 	concurrency concurrencyLimits
+	streams     *streamPacer
 	serving     *Serving
 	cookies     cookies
 	phone       phone.Service
@@ -73,6 +74,7 @@ func New(cfg Config) (*Server, error) {
 		mux:             http.NewServeMux(),
 		originCheck:     http.NewCrossOriginProtection(),
 		requestIDPrefix: newRequestIDPrefix(env.Rand),
+		streams:         newStreamPacer(),
 		stopping:        make(chan struct{}),
 		concurrency:     newConcurrencyLimits(cfg.Hosted, cfg.Quota),
 		cookies:         cookies{cfg.CookieSuffix},

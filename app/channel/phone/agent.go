@@ -58,39 +58,52 @@ func (p *Pops) Missed(ctx context.Context, d time.Duration) (calls []*api.Call, 
 		}
 		return err
 	})
+	if err != nil {
+		return nil, err
+	}
+	var changes []crm.Change
 	for _, r := range page.Records {
-		call, err := p.For(ctx, crm.Change{Entity: r.Entity, Record: r.ID})
+		changes = append(changes, crm.Change{Entity: r.Entity, Record: r.ID})
+	}
+	err = p.call.ReadAt(ctx, app.Local, func(rd *app.Reader) error {
+		calls, err = p.For(rd, changes)
+		return err
+	})
+	return calls, err
+}
+
+// For returns the calls to open because of changes. It returns a call once, and only if the caller may read it
+// and it began to ring for them after the stream started.
+func (p *Pops) For(rd *app.Reader, changes []crm.Change) (calls []*api.Call, err error) {
+	for _, change := range changes {
+		if _, shown := p.shown[change.Record]; shown || change.Entity != catalog.Activity || change.Deleted {
+			continue
+		}
+		call, err := p.ringing(rd, change.Record)
 		if err != nil {
-			return nil, err
+			return calls, err
 		}
 		if call != nil {
 			calls = append(calls, call)
 		}
 	}
-	return calls, err
+	return calls, nil
 }
 
-// For returns the call to open because of a change, or nil. It returns a call once, and only if the caller may read it
-// and it began to ring for them after the stream started.
-func (p *Pops) For(ctx context.Context, change crm.Change) (out *api.Call, err error) {
-	if _, shown := p.shown[change.Record]; shown || change.Entity != catalog.Activity || change.Deleted {
-		return nil, nil
+// ringing returns the call of an activity if it rings for the caller, or else nil.
+func (p *Pops) ringing(rd *app.Reader, activity crm.RecordID) (out *api.Call, err error) {
+	r, err := rd.SharedRecord(catalog.Activity, activity)
+	row := rd.Row(r)
+	if err != nil || !isLive(api.CallStatus(row.Text(field.CallStatus))) || row.Text(field.Direction) != "in" {
+		return nil, err
 	}
-	err = p.call.ReadAt(ctx, app.Local, func(rd *app.Reader) error {
-		r, err := rd.Record(change.Entity, change.Record)
-		row := rd.Row(r)
-		if err != nil || !isLive(api.CallStatus(row.Text(field.CallStatus))) || row.Text(field.Direction) != "in" {
-			return err
-		}
-		user, err := rd.UserRecord()
-		oldest := rd.App.Now().Add(-popLifetime)
-		if ring, ok := ringStamp(rd.Reader, r, user); ok && !ring.HLC.Time().Before(p.since) && ring.HLC.Time().After(oldest) {
-			maps.DeleteFunc(p.shown, func(_ crm.RecordID, at time.Time) bool { return at.Before(oldest) })
-			p.shown[r.ID], out = ring.HLC.Time(), &api.Call{Activity: r.ID.String(), Number: row.Text(field.Number)}
-			out.Caller, err = callerName(rd, r)
-		}
-		return err
-	})
+	user, err := rd.UserRecord()
+	oldest := rd.App.Now().Add(-popLifetime)
+	if ring, ok := ringStamp(rd.Reader, r, user); ok && !ring.HLC.Time().Before(p.since) && ring.HLC.Time().After(oldest) {
+		maps.DeleteFunc(p.shown, func(_ crm.RecordID, at time.Time) bool { return at.Before(oldest) })
+		p.shown[r.ID], out = ring.HLC.Time(), &api.Call{Activity: r.ID.String(), Number: row.Text(field.Number)}
+		out.Caller, err = callerName(rd, r)
+	}
 	return out, err
 }
 
