@@ -151,26 +151,37 @@ func (a *agenda) addSource(kind, entity, dueField, where string) error {
 		from, until = crm.DateValue(now), crm.DateValue(end)
 	}
 	where = strings.Join(append([]string{where}, a.filters...), " && ")
-	overdue := fmt.Sprintf("%s < %s && %s", dueField, query.Literal(from), where)
-	upcoming := fmt.Sprintf("%s >= %s && %s <= %s && %s", dueField, query.Literal(from), dueField, query.Literal(until), where)
-	if err := a.addMatching(kind, e, dueField, overdue, "-"+dueField); err != nil {
-		return err
+	where = fmt.Sprintf("%s <= %s && %s", dueField, query.Literal(until), where)
+	found, err := a.list(e, where, dueField)
+	if len(found) == maxAgendaItems {
+		overdue, overdueErr := a.list(e, fmt.Sprintf("%s < %s && %s", dueField, query.Literal(from), where), "-"+dueField)
+		upcoming, upcomingErr := a.list(e, fmt.Sprintf("%s >= %s && %s", dueField, query.Literal(from), where), dueField)
+		found, err = append(overdue, upcoming...), cmp.Or(overdueErr, upcomingErr)
+	} else { // of the overdue items with one due time, the newest is first
+		overdue, _ := slices.BinarySearchFunc(found, from, func(rec *crm.Record, v crm.Value) int {
+			return crm.Compare(e.Row(rec).Value(dueField), v)
+		})
+		slices.Reverse(found[:overdue])
 	}
-	return a.addMatching(kind, e, dueField, upcoming, dueField)
-}
-
-func (a *agenda) addMatching(kind string, e *crm.Entity, dueField, where, sort string) error {
-	l, visible, err := app.BuiltinList(a.rd.Schema(), e.Name, where, sort)
-	if !visible {
-		return err
-	}
-	l.Limit = maxAgendaItems
-	page, err := a.rd.List(l)
 	if err != nil {
 		return err
 	}
+	return a.add(kind, e, dueField, found)
+}
+
+func (a *agenda) list(e *crm.Entity, where, sort string) ([]*crm.Record, error) {
+	l, visible, err := app.BuiltinList(a.rd.Schema(), e.Name, where, sort)
+	if !visible {
+		return nil, err
+	}
+	l.Limit = maxAgendaItems
+	page, err := a.rd.List(l)
 	a.rd.RecordsScanned += page.Scanned
-	for _, rec := range page.Records {
+	return page.Records, err
+}
+
+func (a *agenda) add(kind string, e *crm.Entity, dueField string, records []*crm.Record) error {
+	for _, rec := range records {
 		account, err := a.accountTitle(e, rec)
 		if err != nil {
 			return err
