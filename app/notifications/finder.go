@@ -59,7 +59,7 @@ func (f *finder) list(entity, sort string, conditions ...string) ([]*crm.Record,
 }
 
 func (f *finder) listUpTo(limit int, entity, sort string, conditions ...string) ([]*crm.Record, error) {
-	where := strings.Join(slices.DeleteFunc(conditions, func(c string) bool { return c == "" }), " && ")
+	where := strings.Join(slices.DeleteFunc(slices.Clone(conditions), func(c string) bool { return c == "" }), " && ")
 	l, visible, err := app.BuiltinList(f.rd.Schema(), entity, where, sort)
 	if !visible {
 		return nil, err
@@ -68,6 +68,19 @@ func (f *finder) listUpTo(limit int, entity, sort string, conditions ...string) 
 	page, err := f.rd.List(l)
 	f.rd.RecordsScanned += page.Scanned
 	return page.Records, err
+}
+
+// shortPage is the size of the first attempt of listRare.
+const shortPage = 20
+
+// listRare is like listUpTo, for conditions that few of the company's records meet. It asks for a short page first, because
+// a list reads up to four pages of records before it prefers the columns.
+func (f *finder) listRare(limit int, entity, sort string, conditions ...string) ([]*crm.Record, error) {
+	found, err := f.listUpTo(shortPage, entity, sort, conditions...)
+	if len(found) < shortPage {
+		return found, err
+	}
+	return f.listUpTo(limit, entity, sort, conditions...)
 }
 
 // listInherited is like list, for the user and each of their predecessors. format is a condition with a %q for the ID.
@@ -85,14 +98,18 @@ func (f *finder) listInherited(entity, sort, format string, conditions ...string
 // idsPerQuery keeps a filter well below the limit on its length.
 const idsPerQuery = 50
 
+func isOneOf(link string, ids []crm.RecordID) string {
+	quoted := make([]string, len(ids))
+	for i, id := range ids {
+		quoted[i] = `"` + id.String() + `"`
+	}
+	return link + " in [" + strings.Join(quoted, ", ") + "]"
+}
+
 // linkedTo returns the latest records whose link field has one of the IDs and whose timeField is within the window.
 func (f *finder) linkedTo(entity, link string, ids []crm.RecordID, timeField string) (out []*crm.Record, err error) {
 	for chunk := range slices.Chunk(ids, idsPerQuery) {
-		quoted := make([]string, len(chunk))
-		for i, id := range chunk {
-			quoted[i] = fmt.Sprintf("%q", id)
-		}
-		found, err := f.list(entity, "-"+timeField, link+" in ["+strings.Join(quoted, ", ")+"]", f.recent(timeField))
+		found, err := f.list(entity, "-"+timeField, isOneOf(link, chunk), f.recent(timeField))
 		if err != nil {
 			return nil, err
 		}
@@ -110,21 +127,29 @@ func isSetBySending(field string) bool {
 // no fields if that edit created the record.
 func (f *finder) lastChange(rec *crm.Record) (ev event, ok bool) {
 	e := f.rd.Schema().EntityByID(rec.Entity)
-	var last crm.Stamp
-	for _, c := range rec.Cells {
+	isReported := func(c *crm.Cell) bool {
 		field := e.FieldByID(c.Field)
-		switch {
-		case c.Field < crm.FirstField || field == nil || field.Retired || !f.byOther(rec, c.Stamp):
-		case e.Name == "activity" && isSetBySending(field.Name): // a failure has its own notification
-		case ok && sameEdit(c.Stamp, last):
-			ev.fields = append(ev.fields, field.Name)
-		case !ok || c.Stamp.HLC > last.HLC:
+		return c.Field >= crm.FirstField && field != nil && !field.Retired && f.byOther(rec, c.Stamp) &&
+			!(e.Name == "activity" && isSetBySending(field.Name)) // a failure has its own notification
+	}
+	var last crm.Stamp
+	for i := range rec.Cells {
+		if c := &rec.Cells[i]; (!ok || c.Stamp.HLC > last.HLC && !sameEdit(c.Stamp, last)) && isReported(c) {
 			last, ok = c.Stamp, true
-			ev = event{kind: "follow", record: rec, at: last.HLC.Time(), by: last.Actor, fields: []string{field.Name}}
 		}
 	}
-	if created := rec.Cell(crm.FieldCreatedAt); ok && created != nil && sameEdit(created.Stamp, last) {
-		ev.at, ev.fields = created.Value.Time(), nil
+	if !ok {
+		return ev, false
 	}
-	return ev, ok
+	ev = event{kind: "follow", record: rec, at: last.HLC.Time(), by: last.Actor}
+	if created := rec.Cell(crm.FieldCreatedAt); created != nil && sameEdit(created.Stamp, last) {
+		ev.at = created.Value.Time()
+		return ev, true
+	}
+	for i := range rec.Cells {
+		if c := &rec.Cells[i]; sameEdit(c.Stamp, last) && isReported(c) {
+			ev.fields = append(ev.fields, e.FieldByID(c.Field).Name)
+		}
+	}
+	return ev, true
 }

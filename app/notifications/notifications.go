@@ -7,6 +7,7 @@
 package notifications
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -72,14 +73,19 @@ func notificationsOf(rd *app.Reader) ([]event, error) {
 
 // collect returns the newest events of the sources, with their read marks.
 func (f *finder) collect(sources ...func() ([]event, error)) (events []event, err error) {
+	type occurrence struct {
+		record crm.RecordRef
+		at     int64
+	}
+	seen := map[occurrence]bool{}
 	for _, source := range sources {
 		found, err := source()
 		if err != nil {
 			return nil, err
 		}
 		for _, ev := range found { // a note that mentions the user on a followed record is reported once
-			if !slices.ContainsFunc(events, func(o event) bool { return o.record.Ref() == ev.record.Ref() && o.at.Equal(ev.at) }) {
-				events = append(events, ev)
+			if o := (occurrence{ev.record.Ref(), ev.at.UnixNano()}); !seen[o] {
+				seen[o], events = true, append(events, ev)
 			}
 		}
 	}
@@ -87,13 +93,19 @@ func (f *finder) collect(sources ...func() ([]event, error)) (events []event, er
 	s, err := callerState(f.rd)
 	read := s.readKeys()
 	for i := range events {
-		events[i].read = slices.Contains(read, events[i].key())
+		_, events[i].read = slices.BinarySearch(read, events[i].key())
 	}
 	return events, err
 }
 
+// newest sorts the events, in the same order on every node, and returns the first n.
 func newest(events []event, n int) []event {
-	slices.SortFunc(events, func(a, b event) int { return cmp.Or(b.at.Compare(a.at), strings.Compare(a.key(), b.key())) })
+	slices.SortFunc(events, func(a, b event) int {
+		if c := b.at.Compare(a.at); c != 0 {
+			return c
+		}
+		return cmp.Or(bytes.Compare(b.record.ID[:], a.record.ID[:]), strings.Compare(a.kind, b.kind))
+	})
 	return events[:min(n, len(events))]
 }
 
@@ -174,7 +186,8 @@ func (f *finder) undelivered() (out []event, err error) {
 	const failed = `delivery in ["failed", "bounced", "unknown"]`
 	recent := f.recent(field.UpdatedAt)
 	found, ownErr := f.listInherited("activity", "-updated_at", failed+" && owner == %q", recent)
-	automatic, err := f.list("activity", "-updated_at", failed, recent, `owner == null && workflow_step != null && marketing != true`)
+	const byWorkflow = `owner == null && workflow_step != null && marketing != true`
+	automatic, err := f.listRare(maxExamined, "activity", "-updated_at", failed, recent, byWorkflow)
 	if err = cmp.Or(err, ownErr); err != nil {
 		return nil, err
 	}

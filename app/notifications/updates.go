@@ -25,7 +25,7 @@ func Updates(rd *app.Reader, _ app.None) (out api.Items[api.Update], err error) 
 	if err != nil {
 		return out, err
 	}
-	var events []event
+	events := make([]event, 0, len(changed))
 	for _, rec := range changed {
 		if ev, ok := f.lastChange(rec); ok && ev.at.After(f.since) {
 			events = append(events, ev)
