@@ -36,9 +36,12 @@ type outflow struct {
 	promptReports     int       // see maxPromptReports
 	heartbeatAt       time.Time // when the next heartbeat is due
 
-	pacer       *pacer    // shared with the intake
-	lastSentAt  time.Time // when the last batch was sent
-	pausedUntil time.Time // zero unless a batch is waiting for the upload
+	pacer         *pacer    // shared with the intake
+	lastSentAt    time.Time // when the last batch was sent
+	pausedUntil   time.Time // zero unless a batch is waiting for the upload
+	extendedAt    time.Time // when the pause was last extended beyond maxDelay, or zero
+	extendedRev   crm.Rev   // the revision up to which that found only confirmations
+	readWaitingAt time.Time // when the replica last reported a waiting read
 
 	window  batchWindow
 	repairs repairLimiter
@@ -125,7 +128,7 @@ func (o *outflow) dueBatch(now time.Time) (*syncproto.Batch, error) {
 			o.promptReports = min(o.promptReports+1, maxPromptReports)
 		}
 		o.lastBatchNonFinal, o.reportHeadAt = !b.Final, time.Time{}
-		o.lastSentAt = now
+		o.lastSentAt, o.extendedAt = now, time.Time{}
 		o.feed.RecordSent(b)
 		if !b.Quiet {
 			o.window.recordSent(b, now)
@@ -150,10 +153,33 @@ func (o *outflow) endOfPause(tx *store.Tx, now time.Time) (time.Time, error) {
 	n, _, err := tx.Node(o.feed.node)
 	end := o.lastSentAt.Add(pause)
 	isUploading := n.LastSeq > o.feed.sentDecidedSeq && o.pacer.pause(n.LastSeq) > 0
-	if !isUploading || !now.Before(end) || now.Before(o.lastSentAt) {
+	checkedAt := cmp.Or(o.extendedAt, o.lastSentAt)
+	if err != nil || !isUploading || !now.Before(end) || now.Before(checkedAt) {
 		return time.Time{}, err
 	}
-	return end, err
+	if now.Sub(checkedAt) >= maxDelay {
+		if ok, err := o.extendPause(tx, n.LastSeq, now); !ok || err != nil {
+			return time.Time{}, err
+		}
+		checkedAt = now
+	}
+	return checkedAt.Add(min(maxDelay, end.Sub(checkedAt))), nil
+}
+
+// extendPause reports whether the next batch can wait for another maxDelay, because it would only confirm a few edits.
+func (o *outflow) extendPause(tx *store.Tx, decided crm.Seq, now time.Time) (bool, error) {
+	if now.Sub(o.readWaitingAt) < heartbeatInterval || !o.pacer.confirmsFew(o.feed.sentDecidedSeq, decided) {
+		return false, nil
+	}
+	if ok, err := o.feed.onlyConfirms(tx, max(o.feed.Cursor(), o.extendedRev)); !ok || err != nil {
+		return false, err
+	}
+	s, err := o.feed.memberships.NodeStatus(tx, o.feed.node)
+	if err != nil {
+		return false, err
+	}
+	o.extendedAt, o.extendedRev = now, s.Head
+	return true, nil
 }
 
 // isQuiet reports whether revisions that do not affect the replica wait for its next heartbeat.
@@ -199,6 +225,7 @@ func (o *outflow) heartbeatReply(q *syncproto.Heartbeat, now time.Time) *syncpro
 		o.reportHeadAt = now
 	}
 	if q.ReadWaiting {
+		o.readWaitingAt = now
 		if o.promptReports = 0; o.srv.cfg.OnReadWaiting != nil {
 			o.srv.cfg.OnReadWaiting()
 		}
