@@ -32,7 +32,14 @@ test("a page whose master stops answering links to the other masters, and recove
   const proxy = await startProxy(cluster.at("m1").address);
   const page = await signIn(browser, { ...cluster.at("m1"), address: proxy.address }, "ana@example.com");
   onTestFinished(() => page.context().close());
-  await (await page.waitForResponse(/v1\/discovery/)).finished();
+  const downloads = () =>
+    page.evaluate(() =>
+      performance
+        .getEntriesByType("resource")
+        .map((r) => r.name)
+        .join(),
+    );
+  await expect.poll(downloads).toContain("v1/discovery");
   await page.getByRole("button", { name: /Online/ }).waitFor();
 
   proxy.setSilent(true);

@@ -2,7 +2,12 @@ import type { Call } from "./calls";
 
 // A StreamEvent is an event of the change stream: a changed record, a call, the session token at which the stream
 // starts, a heartbeat, or "missed", which means that anything may have changed.
-export type StreamEvent = { entity: string; id: string } | { since: string } | { call: Call } | "heartbeat" | "missed";
+export type StreamEvent =
+  | { entity: string; id: string; rev?: number }
+  | { since: string }
+  | { call: Call }
+  | "heartbeat"
+  | "missed";
 
 // listenForChanges passes the events of the stream at url to onEvent until signal aborts, and reconnects
 // after errors, including a refusal because the user has too many streams. Set isTakeover when replacing
@@ -71,7 +76,7 @@ export class GapDetector {
 // isOlder compares two session tokens of one node, in the format timeline.rev.node.seq.
 const isOlder = (a: string, b: string) => a.localeCompare(b, "en", { numeric: true }) < 0;
 
-// ownEdits counts the edits that this tab has saved.
-export const ownEdits = { count: 0 };
+// clock is a logical clock that orders this tab's fetches, change events and edits. ownEdit is its latest saved edit.
+export const clock = { now: 0, ownEdit: 0 };
 
 export const gapDetector = new GapDetector();

@@ -1,5 +1,5 @@
 import type { Middleware } from "openapi-fetch";
-import { gapDetector, ownEdits } from "./changes";
+import { clock, gapDetector } from "./changes";
 import { errorText, loadErrorTexts } from "./errorText";
 import { idleTimeout } from "./idleTimeout";
 import { isUnattended, markSignedIn, reauthenticator } from "./reauth";
@@ -36,7 +36,7 @@ const sessionState: Middleware = {
     if (method === "GET" && isUnattended()) headers.set("Tradepost-Unattended", "1");
   },
   onResponse({ request, response }) {
-    if (response.headers.has("Tradepost-Saved")) ownEdits.count++;
+    if (response.headers.has("Tradepost-Saved")) clock.ownEdit = ++clock.now;
     if (!response.ok || response.status === 204) return;
     markSignedIn();
     if (request.method === "GET") gapDetector.recordResponse(response.headers);

@@ -1,7 +1,7 @@
 import { QueryClient, queryOptions, useQuery } from "@tanstack/react-query";
 import { localizeSchema } from "../ui/labels";
 import { api, Problem } from "./client";
-import type { Entity } from "./types";
+import type { Entity, Status } from "./types";
 
 export const queryClient = new QueryClient({
   defaultOptions: {
@@ -16,7 +16,7 @@ export const queryClient = new QueryClient({
   },
 });
 
-export const schemaQuery = { queryKey: ["schema"], queryFn: () => api.get("/schema") };
+export const schemaQuery = { queryKey: ["schema"], queryFn: () => api.get("/schema"), staleTime: 300_000 };
 
 export const useSchema = () => useQuery({ ...schemaQuery, select: localizeSchema });
 
@@ -33,16 +33,28 @@ export const useCompanyCurrency = (): string =>
     ?.fields.find((f) => f.name === "base")
     ?.default?.toUpperCase() ?? "";
 
-export const useStatus = () =>
-  useQuery({
-    queryKey: ["status"],
-    queryFn: () => api.get("/status"), // without a signal, so that the idle timeout applies
-    refetchInterval: ({ state: { data } }) => {
-      const reconnecting = data?.connected === false && data.sync?.state !== "offline";
-      return reconnecting || data?.sync?.state === "catching_up" ? 1_000 : 5_000;
-    },
-    retry: false,
-  });
+// pendingChanges counts the users' edits that have not synced. It excludes the outbox entries that the
+// node creates for itself.
+export const pendingChanges = (status: Status | undefined) =>
+  (status?.outbox?.entries ?? 0) - (status?.outbox?.internal ?? 0);
+
+// statusQuery polls rarely while all is well, because createWatchdog in live.ts notices failures sooner.
+// bench/workday_tab.go has the same rule.
+export const statusQuery = queryOptions({
+  queryKey: ["status"],
+  queryFn: () => api.get("/status"), // without a signal, so that the idle timeout applies
+  refetchInterval: ({ state: { data, error } }) => {
+    const sync = data?.sync?.state ?? "up_to_date";
+    if (sync === "catching_up" || (data?.connected === false && sync !== "offline")) return 1_000;
+    return error || !data?.ready || sync !== "up_to_date" || pendingChanges(data) ? 5_000 : 20_000;
+  },
+  retry: false,
+});
+
+export const useStatus = () => useQuery(statusQuery);
+
+// useCurrentStatus is like useStatus, for views that show the details of the status.
+export const useCurrentStatus = () => useQuery({ ...statusQuery, staleTime: 0, refetchInterval: 5_000 });
 
 // useDifferingServerTime returns the server's time if it is more than half an hour from this device's.
 export function useDifferingServerTime() {

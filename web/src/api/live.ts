@@ -1,6 +1,6 @@
 import type { Query } from "@tanstack/react-query";
 import { callEvents } from "./calls";
-import { gapDetector, listenForChanges, ownEdits, type StreamEvent } from "./changes";
+import { clock, gapDetector, listenForChanges, type StreamEvent } from "./changes";
 import { queryClient } from "./hooks";
 import { recordContact } from "./idleTimeout";
 import type { Schema } from "./types";
@@ -43,7 +43,7 @@ export function startLiveUpdates(): () => void {
 }
 
 // Dependencies is the type of a query's meta.dependsOn, which says when to refetch the query. It either lists
-// the entities that the query depends on besides the one in its key, or is a function that decides from
+// the entities and record IDs that the query depends on besides those in its key, or is a function that decides from
 // the changed entity and the query's data.
 type Dependencies = string[] | ((entity: string, data: unknown) => boolean);
 
@@ -59,7 +59,9 @@ function dependsOn(
   if (kind === "schema") return entity === "entity" || entity === "field" || isSetting(entity);
   if ((kind === "list" || kind === "item") && isSetting(entity)) return true; // records show its name
   const dependencies = (meta?.dependsOn ?? []) as Dependencies;
-  return Array.isArray(dependencies) ? dependencies.includes(entity) : dependencies(entity, state.data);
+  return Array.isArray(dependencies)
+    ? dependencies.some((d) => d === entity || ids.has(d))
+    : dependencies(entity, state.data);
 }
 
 // bench/workday_tab.go has the same values.
@@ -68,62 +70,107 @@ const busyWindowMs = 10_000;
 
 const msSince = (time: number) => Math.abs(Date.now() - time);
 
-// isTooRecent delays the refetch of a costly query until its data is meta.minAgeMs old.
-const isTooRecent = (q: Query) => msSince(q.state.dataUpdatedAt) < Number(q.meta?.minAgeMs ?? 0);
+// A QueryHistory holds values of clock.now.
+interface QueryHistory {
+  sent: number; // the start of the latest fetch
+  read: number; // the start of the fetch that returned the data
+  changed: number; // the latest change that affects the query, until the query is invalidated
+  urgent: number; // the latest change that must show without delay
+}
 
 // createRefresher returns an event handler that refetches the queries affected by a change, at most once
 // every 250 ms. A query in flight completes first and is then refetched: its response may predate the
-// change, and canceling it would let frequent changes starve a slow query.
+// change, and canceling it would let frequent changes starve a slow query. A query that was sent after the change
+// arrived, as by a save or a new page, already reflects it.
 //
 // If every page followed every colleague's edit, a node's load would grow with the square of its users. A displayed
 // query is therefore refetched only when it is 250 ms old for each refresh with changes in the last 10 s. This does not
-// apply after the user's own edit, or to the changed record itself.
+// apply to data from before the user's own edit, or to the changed record itself.
 export function createRefresher(signal: AbortSignal): (streamEvent: StreamEvent) => void {
-  const changedIdsByEntity = new Map<string, Set<string>>();
-  let missed = false;
-  let delayedQueries = new Set<Query>();
+  const cache = queryClient.getQueryCache();
+  const changes = new Map<string, { ids: Set<unknown>; at: number }>(); // by entity, since the last refresh
+  const history = new WeakMap<Query, QueryHistory>();
+  let missedAt = 0;
   let busyTimes: number[] = [];
-  let seenEdits = ownEdits.count;
-  const urgent = new WeakSet<Query>();
   let timer: ReturnType<typeof setTimeout> | undefined;
+  const historyOf = (q: Query) => {
+    if (!history.has(q)) history.set(q, { sent: 0, read: 0, changed: 0, urgent: 0 });
+    return history.get(q) as QueryHistory;
+  };
+  const unsubscribe = cache.subscribe((event) => {
+    if (event.type !== "updated") return;
+    const { action, query } = event;
+    const h = historyOf(query);
+    if (action.type === "fetch") h.sent = action.meta?.fetchMore ? h.read : ++clock.now;
+    if (action.type === "success" && !action.manual) h.read = h.sent;
+  });
   const scheduleRefresh = () => {
     timer ??= setTimeout(refresh, refreshDelayMs);
   };
-  const isStale = (q: Query) =>
-    missed || delayedQueries.has(q) || [...changedIdsByEntity].some(([entity, ids]) => dependsOn(q, entity, ids));
-  const showsChangedRecord = ({ queryKey: [kind, entity, id] }: Query) =>
-    kind === "item" && changedIdsByEntity.get(entity as string)?.has(id as string);
-  const isThrottled = (q: Query) =>
-    q.isActive() && !urgent.has(q) && msSince(q.state.dataUpdatedAt) < busyTimes.length * refreshDelayMs;
-  const mustWait = (q: Query) => q.state.fetchStatus !== "idle" || isTooRecent(q) || isThrottled(q);
-  const refresh = () => {
-    busyTimes = busyTimes.filter((time) => msSince(time) < busyWindowMs);
-    for (const q of queryClient.getQueryCache().getAll())
-      if (missed || seenEdits !== ownEdits.count || showsChangedRecord(q)) urgent.add(q);
-    seenEdits = ownEdits.count;
-    const staleQueries = new Set(queryClient.getQueryCache().findAll({ predicate: isStale }));
-    delayedQueries = new Set([...staleQueries].filter(mustWait));
-    for (const q of staleQueries) if (!delayedQueries.has(q)) urgent.delete(q);
-    queryClient.invalidateQueries({ predicate: (q) => staleQueries.has(q) && !delayedQueries.has(q) });
-    if (changedIdsByEntity.size > 0) busyTimes.push(Date.now());
-    changedIdsByEntity.clear();
-    missed = false;
-    timer = undefined;
-    if (delayedQueries.size > 0) scheduleRefresh();
+  const isDue = (q: Query) => {
+    const h = historyOf(q);
+    if (missedAt) h.changed = h.urgent = missedAt;
+    for (const [entity, { ids, at }] of changes) {
+      if (dependsOn(q, entity, ids)) h.changed = Math.max(h.changed, at);
+      if (q.queryKey[0] === "item" && ids.has(q.queryKey[2])) h.urgent = Math.max(h.urgent, at);
+    }
+    if (h.changed <= h.read) return false;
+    const isThrottled = q.isActive() && h.read >= Math.max(h.urgent, clock.ownEdit);
+    // A costly query sets meta.minAgeMs.
+    const minAgeMs = Math.max(Number(q.meta?.minAgeMs ?? 0), isThrottled ? busyTimes.length * refreshDelayMs : 0);
+    const mustWait = q.state.fetchStatus !== "idle" || msSince(q.state.dataUpdatedAt) < minAgeMs;
+    if (mustWait) scheduleRefresh();
+    else h.changed = 0;
+    return !mustWait;
   };
-  signal.addEventListener("abort", () => clearTimeout(timer));
+  const refresh = () => {
+    timer = undefined;
+    busyTimes = busyTimes.filter((time) => msSince(time) < busyWindowMs);
+    const due = cache.getAll().filter(isDue);
+    queryClient.invalidateQueries({ predicate: (q) => due.includes(q) });
+    if (changes.size > 0) busyTimes.push(Date.now());
+    changes.clear();
+    missedAt = 0;
+  };
+  signal.addEventListener("abort", () => {
+    clearTimeout(timer);
+    unsubscribe();
+  });
+  const watchdog = createWatchdog(signal);
   return function handle(streamEvent) {
     recordContact();
-    if (streamEvent === "heartbeat") return;
-    if (streamEvent === "missed") missed = true;
+    if (streamEvent === "heartbeat") return watchdog();
+    if (streamEvent === "missed") missedAt = ++clock.now;
     else if ("call" in streamEvent)
       return void callEvents.dispatchEvent(new CustomEvent("call", { detail: streamEvent.call }));
     else if ("since" in streamEvent) return gapDetector.watch(streamEvent.since, () => handle("missed"));
-    else
-      changedIdsByEntity.set(
-        streamEvent.entity,
-        (changedIdsByEntity.get(streamEvent.entity) ?? new Set<string>()).add(streamEvent.id),
-      );
+    else {
+      const { entity, id, rev } = streamEvent;
+      changes.set(entity, { ids: (changes.get(entity)?.ids ?? new Set()).add(id), at: ++clock.now });
+      watchdog(!rev);
+    }
     scheduleRefresh();
   };
+}
+
+const watchdogMs = 5_500; // a little more than the time between heartbeats
+
+// createWatchdog refetches the node's status when the stream is silent, or when edits are saved but none is committed.
+// This lets useStatus poll a healthy node rarely. Call the result for each heartbeat, and for each change with whether
+// it is pending.
+function createWatchdog(signal: AbortSignal) {
+  let timer: ReturnType<typeof setTimeout>;
+  let awaitsCommit = false;
+  const reset = (isPending = awaitsCommit) => {
+    if (isPending && awaitsCommit) return;
+    awaitsCommit = isPending;
+    clearTimeout(timer);
+    timer = setTimeout(() => {
+      if (signal.aborted) return;
+      queryClient.invalidateQueries({ queryKey: ["status"] }, { cancelRefetch: false });
+      reset(false);
+    }, watchdogMs);
+  };
+  reset();
+  return reset;
 }

@@ -7,11 +7,11 @@ export const recordWorkflowsKey = (item: Item) => ["item", entityOf(item), item.
 
 // pollInterval returns how often to refetch a record's runs, in milliseconds. Runs produce no change events, and one
 // that an edit triggers appears only after the edit.
-function pollInterval(item: Item, runs: Api["WorkflowRun"][] = []): number | false {
+function pollInterval(item: Item, runs: Api["WorkflowRun"][] = []): number {
   const isNear = (time = "") => Math.abs(Date.now() - Date.parse(time)) < 20_000;
   const active = runs.filter((run) => !["done", "failed", "stopped"].includes(run.state));
   if (active.some((run) => run.state === "requested" || isNear(run.time)) || isNear(item.updated_at)) return 2_000;
-  return active.length > 0 && 10_000;
+  return active.length > 0 ? 10_000 : 60_000;
 }
 
 // useRecordWorkflows returns the workflow buttons and runs of a record.
@@ -21,7 +21,11 @@ export function useRecordWorkflows(item: Item): Api["RecordWorkflows"] {
     queryFn: ({ signal }) => api.get("/workflow-runs", { query: { entity: entityOf(item), record: item.id }, signal }),
     refetchInterval: (query) => pollInterval(item, query.state.data?.runs),
     staleTime: 0,
-    meta: { dependsOn: ["activity"] }, // an approval request is a task
+    meta: {
+      // An approval request is a task.
+      dependsOn: (entity: string, data?: Api["RecordWorkflows"]) =>
+        entity === "activity" && (!data || data.buttons.length + data.runs.length > 0),
+    },
   });
   return data ?? { buttons: [], runs: [] };
 }

@@ -24,7 +24,7 @@ export function useSidebar(entity: string, id: string): SidebarData & { error: E
   } = useQuery({
     queryKey: sidebarKey(entity, id),
     queryFn: ({ signal }) => api.get("/{entity}/{id}/sidebar", { path: { entity, id }, signal }),
-    meta: { dependsOn: ["file", entity] }, // the record may have moved to another territory
+    meta: { dependsOn: ["file", id] }, // the record may have moved to another territory
     refetchInterval: (query) => pollTransfers(query.state.data?.files),
   });
   return { ...data, error, isPending };

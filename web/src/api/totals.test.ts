@@ -50,3 +50,15 @@ test("canceled documents are counted, but summed only if the list has no others"
   });
   expect(withoutCanceled(all, { groups: [], grandTotal: group("", 0) })).toEqual(all);
 });
+
+test("a group can be left out of the totals", () => {
+  const columns = [{ name: "status" }, { name: "count" }];
+  const report = {
+    columns,
+    rows: [
+      ["issued", 3],
+      ["void", 2],
+    ],
+  } as Parameters<typeof groupsOf>[0];
+  expect([undefined, "void"].map((except) => groupsOf(report, [], except).grandTotal.count)).toEqual([5, 3]);
+});

@@ -26,15 +26,16 @@ interface TotalsParams {
   filter: string;
   fields: Field[]; // the fields to sum
   group?: string;
+  except?: string; // the value of a group to leave out
   alwaysConvert?: boolean; // also convert a single foreign currency, as a dashboard does
 }
 
 // useTotals counts and sums the records that match a filter. Amounts in several currencies are converted to the
 // organization's currency. Records without a rate are counted, but left out of the sums.
-export function useTotals({ entity, filter, fields, group, alwaysConvert }: TotalsParams, enabled = true) {
+export function useTotals({ entity, filter, fields, group, except, alwaysConvert }: TotalsParams, enabled = true) {
   const params = { entity, filter, group, measure: measureOf(fields), expand: "*" } as const;
   const report = useReport({ ...params, currency: "off" }, enabled);
-  const exact = report.data && !report.isPlaceholderData ? groupsOf(report.data, fields) : undefined;
+  const exact = report.data && !report.isPlaceholderData ? groupsOf(report.data, fields, except) : undefined;
   const currency = useCompanyCurrency();
   const isForeign = (sum: Money | string) => typeof sum === "object" && sum.currency !== currency;
   const convert =
@@ -45,7 +46,7 @@ export function useTotals({ entity, filter, fields, group, alwaysConvert }: Tota
   if (convert && (isPlaceholderData || !converted)) totals = isFetching && !error ? undefined : exact;
   else if (convert && converted && exact) {
     const unrated = converted.missing_rates?.map((m) => m.currency) ?? [];
-    totals = withConvertedSums(exact, groupsOf(converted, fields), currency, unrated);
+    totals = withConvertedSums(exact, groupsOf(converted, fields, except), currency, unrated);
   }
   return { totals, error: report.error, refetch: report.refetch };
 }
@@ -56,9 +57,13 @@ const canceledStatuses: Record<string, string> = { invoice: "void", credit_note:
 export function useListTotals(params: TotalsParams, enabled = true) {
   const hasStatus = useEntity(params.entity)?.fields.some((f) => f.name === "status");
   const status = hasStatus && params.fields.length > 0 && canceledStatuses[params.entity];
-  const all = useTotals(params, enabled);
-  const filter = status ? allOf(params.filter, `status != ${quoted(status)}`) : params.filter;
-  const valid = useTotals({ ...params, filter }, enabled);
+  // One report by status has both totals, unless the list is grouped by another field.
+  const group = params.group || (status ? "status" : undefined);
+  const withoutStatus =
+    status &&
+    (group === "status" ? { except: status } : { filter: allOf(params.filter, `status != ${quoted(status)}`) });
+  const all = useTotals({ ...params, group }, enabled);
+  const valid = useTotals({ ...params, group, ...withoutStatus }, enabled);
   return {
     totals: all.totals && valid.totals && withoutCanceled(all.totals, valid.totals),
     error: all.error ?? valid.error,
@@ -115,13 +120,14 @@ const measureOf = (summedFields: Field[]) =>
   ["count", ...summedFields.map((f, i) => `sum(${f.name}) as sum${i}`)].join(",");
 
 // groupsOf returns the totals of each group in a report, and the grand total. The report has one row per
-// group and currency, so it merges the rows of each group.
-export function groupsOf(report: Report, summedFields: Field[]): Totals {
+// group and currency, so it merges the rows of each group. It skips the group whose value is except.
+export function groupsOf(report: Report, summedFields: Field[], except?: string): Totals {
   const columnIndex = (name: string) => report.columns.findIndex((c) => c.name === name);
   const emptySums = (): Sums => ({ count: 0, sums: summedFields.map(() => []) });
   const grandTotal = emptySums();
   const groups = new Map<string, GroupTotals>();
   for (const row of report.rows) {
+    if (except && row[0] === except) continue;
     const condition = conditionOf(row[0]);
     const group = groups.get(condition) ?? { ...emptySums(), value: row[0], condition };
     groups.set(condition, group);

@@ -13,11 +13,13 @@ import classes from "./shell.module.css";
 // requests resume when the node is back. It never redirects, because the user's session and unsaved input
 // exist only for this node.
 export function OutageBanner() {
-  const { error } = useStatus();
+  const { data: status, error } = useStatus();
   const { data: discovery } = useQuery({
     queryKey: ["discovery"],
     queryFn: ({ signal }) => api.get("/discovery", { query: { role: "application", site: roamingSite }, signal }),
-    refetchInterval: 10_000,
+    refetchInterval: ({ state }) =>
+      roamingSite || !status?.ready || state.error || state.data?.refusal ? 10_000 : 60_000,
+    meta: { dependsOn: ["node", "site"] },
     retry: false,
   });
   useLocation(); // rerender on navigation, so the link points to the current page

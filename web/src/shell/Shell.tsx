@@ -1,12 +1,13 @@
 import { i18n } from "@lingui/core";
 import { ActionIcon, Alert, AppShell, Burger, Kbd, UnstyledButton } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
+import { useQuery } from "@tanstack/react-query";
 import { Link, Outlet, useNavigate, useRouter } from "@tanstack/react-router";
 import { Suspense, useEffect, useState } from "react";
 import { useBookmarks } from "../api/bookmarks";
 import { Problem } from "../api/client";
 import { useSession } from "../api/currentUser";
-import { useDifferingServerTime, useSchema, useStatus } from "../api/hooks";
+import { schemaQuery, useDifferingServerTime, useStatus } from "../api/hooks";
 import { startLiveUpdates } from "../api/live";
 import { useReauthPrompt } from "../api/reauth";
 import { useUserName } from "../api/records";
@@ -71,7 +72,7 @@ export function Shell() {
   const [paletteOpenCount, setPaletteOpenCount] = useState(0);
   const [helpScreen, setHelpScreen] = useState<Screen>();
   const { data: session, isFetched: sessionLoaded } = useSession();
-  const schema = useSchema();
+  const schema = useQuery({ ...schemaQuery, refetchInterval: schemaQuery.staleTime }); // so that no click has to refetch it
   const [remainingSteps] = useRemainingSteps();
   const reauthPrompt = useReauthPrompt();
   const hasNoRole = schema.error instanceof Problem && schema.error.code === "no_role";

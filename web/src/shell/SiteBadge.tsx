@@ -67,7 +67,7 @@ export function SiteBadge() {
             <Text size="sm">{i18n.t("Workflows are waiting. They run after your changes reach head office.")}</Text>
           )}
           <Suspense>
-            <SyncDetails status={s} />
+            <SyncDetails />
           </Suspense>
         </Stack>
       </Popover.Dropdown>

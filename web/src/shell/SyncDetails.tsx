@@ -1,14 +1,16 @@
 import { i18n } from "@lingui/core";
 import { Box, Table } from "@mantine/core";
+import { pendingChanges, useCurrentStatus } from "../api/hooks";
 import type { Status } from "../api/types";
 import { numberLocale } from "../ui/format";
 import { formatRelativeTime } from "../ui/relativeTime";
 import classes from "./shell.module.css";
 import { formatTrafficToday, progressRows } from "./syncProgress";
-import { pendingChanges } from "./syncStatus";
 
 // SyncDetails is the table in the popover of the site badge.
-export function SyncDetails({ status: s }: { status: Status }) {
+export function SyncDetails() {
+  const s = useCurrentStatus().data;
+  if (!s) return null;
   const detailRows: [string, string | undefined][] = [
     ...progressRows(s.sync),
     [i18n.t("Pending changes"), pendingChanges(s).toLocaleString(numberLocale())],

@@ -1,4 +1,5 @@
 import { i18n } from "@lingui/core";
+import { pendingChanges } from "../api/hooks";
 import type { Status } from "../api/types";
 import { formatRelativeTime } from "../ui/relativeTime";
 
@@ -19,11 +20,6 @@ interface SyncStatus {
   label: string; // short status
   sentences: string[]; // explanation for the user
 }
-
-// pendingChanges counts the users' edits that have not synced. It excludes the outbox entries that the
-// node creates for itself.
-export const pendingChanges = (status: Status | undefined) =>
-  (status?.outbox?.entries ?? 0) - (status?.outbox?.internal ?? 0);
 
 // syncStatus describes a node's connection to head office for end users. If the node is unreachable, pass
 // its last known status.

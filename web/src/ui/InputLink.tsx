@@ -93,6 +93,7 @@ export function InputLink({ target, value, onChange, ...common }: Props) {
         searchValue={text}
         onSearchChange={setText}
         onDropdownOpen={() => setOpen(true)}
+        onDropdownClose={() => setOpen(false)}
         onChange={(id) => {
           const chosen = candidates.get(id ?? "");
           if (id === createOption) setNewTitle(searchText);

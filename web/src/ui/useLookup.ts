@@ -13,6 +13,7 @@ export function useLookup(lookup: string, enabled = true) {
     enabled,
     queryKey: ["list", entity, "lookup", key],
     queryFn: ({ signal }) => fetchAll(entity, { fields, sort: label }, signal),
+    staleTime: Number.POSITIVE_INFINITY, // only a change of the entity alters it
     select: (items): Record<string, string> => ({
       ...Object.fromEntries(items.map((item) => [String(item[key]), String(item[label])])),
       ...(lookup === territoryLookup && { headoffice: i18n.t("Head office"), shared: i18n.t("All sites") }),

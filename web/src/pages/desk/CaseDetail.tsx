@@ -82,11 +82,12 @@ export function CaseDetail({ id, embedded }: { id: string; embedded?: boolean })
       await mutateOnce("case.desk", { op: "create", record: draft.etag || newID(), ...entry }, ops);
       draft.dropSent(draft.typed);
     },
-    onSuccess: () => {
+    onSuccess: (_, { note }) => {
       setReassigning(false);
+      queryClient.invalidateQueries({ queryKey: ["list", "activity"] });
+      if (note) return;
       queryClient.invalidateQueries({ queryKey: ["item", "case", id] });
       queryClient.invalidateQueries({ queryKey: ["list", "case"] });
-      queryClient.invalidateQueries({ queryKey: ["list", "activity"] });
       queryClient.invalidateQueries({ queryKey: ["list", "message"] });
     },
   });

@@ -28,7 +28,7 @@ function useQueueFilter() {
   const deactivated = new Set(useUsers().data?.items.flatMap((u) => (u.active === false ? [u.id] : [])));
   return (c: OpenCase, queue: string | undefined): boolean => {
     if (!queue) return true;
-    const owner = (c.owner as RecordRef | undefined)?.id;
+    const owner = c.owner as string | undefined;
     if (queue === "mine") return owner === me;
     if (queue === "free") return !owner || deactivated.has(owner);
     return (c.queue as RecordRef | undefined)?.id === queue;

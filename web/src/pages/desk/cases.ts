@@ -9,8 +9,7 @@ export interface OpenCase extends Item {
   nextStep: "respond" | "resolve" | "wait";
 }
 
-const fields =
-  "number,subject,status,priority,account,contact,queue,owner,respond_by,resolve_by,responded_at,paused_at,escalated";
+const fields = "number,subject,status,priority,account,queue,owner,respond_by,resolve_by,responded_at";
 
 // toOpenCase adds the next SLA target to a case: first the response, then the resolution. No resolution is
 // due while the case is waiting on the customer.
@@ -43,7 +42,7 @@ export function useOpenCases() {
     queryKey: ["list", "case", "desk", filter],
     enabled: useSchema().isSuccess,
     queryFn: async ({ signal }) => {
-      const response = await fetchPage("case", { filter, fields, expand: "*", limit: maxCases }, signal);
+      const response = await fetchPage("case", { filter, fields, expand: "account,queue", limit: maxCases }, signal);
       return {
         cases: response.items.map(toOpenCase).sort(compareByDueDate),
         count: response.count ?? response.items.length,

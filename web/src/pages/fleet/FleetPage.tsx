@@ -3,9 +3,8 @@ import { AspectRatio, Badge, Button, Stack, Table, Text } from "@mantine/core";
 import { Suspense, useState } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
 import { type FleetNode, useFleet } from "../../api/fleet";
-import { useStatus } from "../../api/hooks";
+import { pendingChanges, useCurrentStatus } from "../../api/hooks";
 import { formatTrafficToday, progressRows } from "../../shell/syncProgress";
-import { pendingChanges } from "../../shell/syncStatus";
 import { CodeSpans } from "../../ui/CodeSpans";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { numberLocale } from "../../ui/format";
@@ -34,7 +33,7 @@ const asUnknown = (n: FleetNode): FleetNode => ({
 // FleetPage shows the health of every node and its last contact.
 export function FleetPage() {
   const fleet = useFleet({ live: true });
-  const pending = pendingChanges(useStatus().data);
+  const pending = pendingChanges(useCurrentStatus().data);
   const isAdmin = useHasPrivilege("administer");
   const [selected, setSelected] = useState<number>();
   const members = (fleet.data ?? []).filter((n) => n.status !== "removed");

@@ -46,6 +46,7 @@ function useView({ source, owner }: Props) {
       entity: entity.name,
       filter: allOf(ownerFilter, preset.filter),
       fields: amount ? [amount] : [],
+      group: preset.id === "open" ? fieldsNamed(entity, ["stage"])[0]?.name : undefined, // one report for Tile and Pipeline
     },
     link: (more = "") => ({
       to: `/${entity.name}`,
@@ -149,7 +150,7 @@ export function UnassignedList({ entity }: { entity: string }) {
 export function Pipeline({ owner }: { owner?: string }) {
   const view = useView({ source: { entity: "opportunity", view: "open", personal: true }, owner });
   const [stage] = view ? fieldsNamed(view.entity, ["stage"]) : [];
-  const { totals, error } = useTotals({ ...(view?.totalsParams ?? noTotals), group: "stage" }, view !== undefined);
+  const { totals, error } = useTotals(view?.totalsParams ?? noTotals, view !== undefined);
   if (!view || !stage) return null;
   const position = (value: unknown) => stage.options?.findIndex((o) => o.value === value) ?? 0;
   const groups = totals?.groups.toSorted((a, b) => position(a.value) - position(b.value)) ?? [];

@@ -17,10 +17,11 @@ import { sourceOf } from "./source";
 export default function CustomerPanel({ id }: { id: string }) {
   const paths = usePaths("account");
   const { data } = useQuery({
-    queryKey: ["customer scores", id],
+    queryKey: ["purchases", id, "scores"], // see useOverview
     queryFn: ({ signal }) => api.get("/analytics/customers/{id}/scores", { path: { id }, signal }),
     staleTime: 0,
-    meta: { dependsOn: ["account", "order", "invoice", "credit_note"] },
+    refetchInterval: 60_000, // for changes that the overview does not show
+    meta: { dependsOn: [id] },
   });
   if (!data?.items.length) return null;
   return (

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { api } from "../../api/client";
-import type { Item } from "../../api/types";
+import type { Item, RecordRef } from "../../api/types";
 import { modelLabel } from "../../ui/filter/segments";
 import { Panel } from "../../ui/Panel";
 import { Figures } from "./Analysis";
@@ -18,7 +18,8 @@ export default function ScorePanel({ entity, item }: { entity: string; item: Ite
     queryFn: ({ signal }) => api.get("/analytics/record-scores", { query: { entity, id: item.id }, signal }),
     placeholderData: (previous, query) => (query?.queryKey[1] === item.id ? previous : undefined),
     staleTime: 0,
-    meta: { dependsOn: ["account", "contact"] },
+    refetchInterval: 60_000,
+    meta: { dependsOn: [item.account, item.contact].map((link) => (link as RecordRef | undefined)?.id) },
   });
   return data?.items.map((s) => (
     <Panel key={s.model} title={data.items.length > 1 ? modelLabel(s.model) : i18n.t("Predictive score")}>

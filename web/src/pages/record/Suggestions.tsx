@@ -14,11 +14,12 @@ type Suggestion = Api["Suggestion"];
 // useSuggestions returns nothing after an error, because the page works without suggestions.
 function useSuggestions(target: { account?: string; products?: string }, limit: number) {
   const { data } = useQuery({
-    queryKey: ["suggestions", target, limit],
+    queryKey: ["purchases", target.account, "suggestions", target.products, limit], // see useOverview
     queryFn: ({ signal }) => api.get("/analytics/suggestions", { query: { ...target, limit }, signal }),
     enabled: Boolean(target.account || target.products),
     placeholderData: (previous) => (target.products ? previous : undefined), // keeps the Save button in place
-    meta: { dependsOn: ["order", "order_line", "invoice", "product"] },
+    refetchInterval: 60_000, // for changes that the overview does not show
+    meta: { dependsOn: ["product"] },
     staleTime: 0, // the model may have been refitted
   });
   return data?.items.map((s) => ({ ...s, reason: reasonOf(s, data.source) })) ?? [];
