@@ -16,6 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // These match createRefresher in web/src/api/live.ts.
@@ -27,6 +29,7 @@ const (
 const (
 	browserConnections = 6 // to one host, including the change stream
 	dayRequestTimeout  = time.Minute
+	statusPath         = "status"
 )
 
 // A tab sends the requests of one user's browser tab.
@@ -40,6 +43,8 @@ type tab struct {
 
 	queries map[string]*pageQuery // those of the open page, by path
 	busy    []time.Time           // the refreshes within busyWindow that had changes
+
+	status atomic.Pointer[api.Status] // the latest response
 
 	mu      sync.Mutex
 	changed map[string]bool // the entities that have changed since the last refresh
@@ -157,7 +162,7 @@ func (t *tab) refresh(ctx context.Context, now time.Time) {
 	for _, q := range t.queries {
 		q.stale = q.stale || slices.ContainsFunc(q.entities, func(e string) bool { return t.changed[e] })
 		age := now.Sub(q.sent)
-		if due := q.stale && age >= minAge || q.period > 0 && age >= q.period; due && !q.inFlight.Swap(true) {
+		if due := q.stale && age >= minAge || q.period > 0 && age >= t.pollPeriod(q); due && !q.inFlight.Swap(true) {
 			q.stale, q.sent = false, now
 			t.running.Go(func() {
 				t.send(ctx, q.dayRequest)
@@ -166,6 +171,18 @@ func (t *tab) refresh(ctx context.Context, now time.Time) {
 		}
 	}
 	clear(t.changed)
+}
+
+// pollPeriod shortens the recorded period of the status as statusQuery in web/src/api/hooks.ts does.
+func (t *tab) pollPeriod(q *pageQuery) time.Duration {
+	switch s := t.status.Load(); {
+	case q.path != statusPath || s == nil:
+	case s.Sync.State == api.SyncCatchingUp || !s.Connected && s.Sync.State != api.SyncOffline:
+		return time.Second
+	case !s.Ready || s.Sync.State != api.SyncUpToDate || s.Outbox.Entries > s.Outbox.Internal:
+		return 5 * time.Second
+	}
+	return q.period
 }
 
 // listen reads the change stream, and returns why it ended.
@@ -198,13 +215,25 @@ func (t *tab) send(ctx context.Context, r dayRequest) {
 	began := time.Now()
 	body, err := t.open(ctx, r)
 	if err == nil {
-		_, err = io.Copy(io.Discard, body)
-		err = errors.Join(err, body.Close())
+		err = errors.Join(t.read(r, body), body.Close())
 	}
 	t.log.addRequest(r.route, time.Since(began))
 	if err != nil {
 		t.log.fail(err)
 	}
+}
+
+// read consumes a response, and keeps it if it is the status.
+func (t *tab) read(r dayRequest, body io.Reader) error {
+	if r.path == statusPath {
+		status := &api.Status{ReplicaStatus: &api.ReplicaStatus{}}
+		if err := json.NewDecoder(body).Decode(status); err != nil {
+			return err
+		}
+		t.status.Store(status)
+	}
+	_, err := io.Copy(io.Discard, body)
+	return err
 }
 
 // open returns the body of a successful response.

@@ -75,10 +75,21 @@ export class Recorder {
     for (const entity of this.entities)
       for (const request of new Set(await this.during(() => this.announceChange(entity))))
         step.refetches[request] = `${step.refetches[request] ?? ""} ${entity}`.trim();
-    await this.page.evaluate(() => {
-      window.recorder.clockOffset = 0;
-    });
+    await this.setClock(0);
     return step;
+  }
+
+  // warmUp performs an action as if an hour ago, so that the steps lack only what a tab loads once.
+  async warmUp(action: () => Promise<unknown>) {
+    await this.setClock(-3_600_000);
+    await this.during(action);
+    await this.setClock(0);
+  }
+
+  private setClock(offset: number) {
+    return this.page.evaluate((offset) => {
+      window.recorder.clockOffset = offset;
+    }, offset);
   }
 
   // during returns the requests from the start of an action until the page is quiet.
@@ -105,7 +116,7 @@ export class Recorder {
     return this.page.evaluate(
       ({ entity, offset }) => {
         window.recorder.clockOffset = offset;
-        new BroadcastChannel("tradepost.changes").postMessage({ entity, id: "another" });
+        new BroadcastChannel("tradepost.changes").postMessage({ entity, id: "another", rev: 1 });
       },
       { entity, offset: this.clockOffset },
     );

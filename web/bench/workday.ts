@@ -23,7 +23,9 @@ function actionsByRole(page: Page, p: Values): Record<string, Actions> {
     await dialog.waitFor({ state: "detached" });
   };
   const pick = async (name: string, text: string) => {
+    const search = page.waitForResponse(/v1\/search/); // a recent record is offered before it
     await dialog.getByRole("combobox", { name }).fill(text);
+    await search;
     await page.getByRole("option", { name: new RegExp(`^(?!Create).*${text}`) }).click();
   };
   return {
@@ -111,6 +113,9 @@ test("record a working day", async ({ browser }) => {
     const page = await signIn(browser, cluster.at("sydney"), email, { timeZone: "UTC" });
     const recorder = new Recorder(page, changedEntities);
     await recorder.start();
+    await recorder.warmUp(() =>
+      page.evaluate((id) => history.pushState({}, "", `/app/account/${id}`), customer.account),
+    );
     const steps: Step[] = [];
     for (const [name, action] of Object.entries(actionsByRole(page, customer)[role] ?? {}))
       steps.push(parameterize(await recorder.record(name, action), { ...customer, user: `${user?.id}` }));
