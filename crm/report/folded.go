@@ -1,7 +1,9 @@
 package report
 
 import (
+	"encoding/binary"
 	"iter"
+	"math/bits"
 	"strings"
 	"sync"
 
@@ -39,18 +41,15 @@ func (f *foldedTexts) at(code uint32) string {
 	return f.all.String()[f.starts[code] : f.starts[code+1]-1]
 }
 
-// candidates yields the codes of the texts that have the rarest byte of part, which must not be empty. One search of all texts
-// for a byte is much faster than a search of each.
+// candidates yields the codes of the texts that may contain part, which must not be empty. One search of all texts
+// for its two rarest bytes is much faster than a search of each.
 func (f *foldedTexts) candidates(part string) iter.Seq[uint32] {
-	rarest := part[0]
-	for i := range len(part) {
-		if f.frequency[part[i]] < f.frequency[rarest] {
-			rarest = part[i]
-		}
-	}
+	first := f.rarest(part, -1)
+	second := f.rarest(part, first)
+	span := part[min(first, second) : max(first, second)+1]
 	return func(yield func(uint32) bool) {
 		for code := 0; ; code++ {
-			i := strings.IndexByte(f.all.String()[f.starts[code]:], rarest)
+			i := indexEnds(f.all.String()[f.starts[code]:], span)
 			if i < 0 {
 				return
 			}
@@ -63,6 +62,39 @@ func (f *foldedTexts) candidates(part string) iter.Seq[uint32] {
 		}
 	}
 }
+
+// rarest returns the position of the rarest byte of part. That is except only if part has no other.
+func (f *foldedTexts) rarest(part string, except int) (best int) {
+	for i := range len(part) {
+		if best == except || i != except && f.frequency[part[i]] < f.frequency[part[best]] {
+			best = i
+		}
+	}
+	return best
+}
+
+// indexEnds returns the first position in s at which the first and the last byte of span match, or -1. It tests eight
+// positions at once, as in Muła, "SIMD-friendly algorithms for substring searching" (2016).
+func indexEnds(s, span string) int {
+	const lowBits, highBits = 0x0101010101010101, 0x8080808080808080
+	last := len(span) - 1
+	tails := s[min(last, len(s)):]
+	head, tail, i := lowBits*uint64(span[0]), lowBits*uint64(span[last]), 0
+	for ; i+8 <= len(tails); i += 8 {
+		differs := (wordAt(s, i) ^ head) | (wordAt(tails, i) ^ tail)
+		if zeros := (differs - lowBits) &^ differs & highBits; zeros != 0 {
+			return i + bits.TrailingZeros64(zeros)/8
+		}
+	}
+	for ; i < len(tails); i++ {
+		if s[i] == span[0] && tails[i] == span[last] {
+			return i
+		}
+	}
+	return -1
+}
+
+func wordAt(s string, i int) uint64 { return binary.LittleEndian.Uint64([]byte(s[i : i+8])) }
 
 func (f *foldedTexts) bytes() int {
 	f.mu.Lock()
