@@ -1,6 +1,7 @@
 package report
 
 import (
+	"hash/maphash"
 	"math"
 	"slices"
 
@@ -35,7 +36,7 @@ type column struct {
 	// Used if kind is dictEncoded.
 	codes []uint32 // by row: index into dict; 0 is null
 	dict  []crm.Value
-	index map[string]uint32
+	index hashIndex // of dict, by dictKey
 
 	textBytes  int // total length of the texts in dict
 	textGroups *textGroups
@@ -63,7 +64,7 @@ func (ts *Tables) newColumn(t *table, f *crm.Field, part string) *column {
 	case crm.Link:
 		c.kind, c.target = links, ts.table(ts.schema.Entity(f.Target))
 	default:
-		c.kind, c.dict, c.index = dictEncoded, make([]crm.Value, 1), map[string]uint32{}
+		c.kind, c.dict = dictEncoded, make([]crm.Value, 1)
 		c.textGroups, c.folded = new(textGroups), new(foldedTexts)
 	}
 	c.grow(len(t.ids))
@@ -83,6 +84,18 @@ func (c *column) grow(n int) {
 		c.codes = extend(c.codes, n)
 	case links:
 		c.links = extend(c.links, n)
+	}
+}
+
+// reserve makes room for n more rows.
+func (c *column) reserve(n int) {
+	switch c.kind {
+	case integers, decimals:
+		c.ints = slices.Grow(c.ints, n)
+	case dictEncoded:
+		c.codes = slices.Grow(c.codes, n)
+	case links:
+		c.links = slices.Grow(c.links, n)
 	}
 }
 
@@ -193,18 +206,26 @@ func (c *column) code(v crm.Value) uint32 {
 	if v.IsNull() {
 		return 0
 	}
-	key := v.Str()
-	if key == "" {
-		key = string(crm.AppendValue(nil, v))
-	}
-	code, ok := c.index[key]
-	if !ok {
+	key := dictKey(v)
+	hash := uint32(maphash.String(hashSeed, key))
+	code := c.index.find(hash, func(code uint32) bool { return dictKey(c.dict[code]) == key })
+	if code == 0 {
 		code = uint32(len(c.dict))
-		c.index[key] = code
+		c.index.add(hash, code)
+		if n := len(c.dict); n == cap(c.dict) && n < cap(c.codes) { // append would copy a large dictionary five times
+			c.dict = append(make([]crm.Value, 0, min(2*n, cap(c.codes))), c.dict...)
+		}
 		c.dict = append(c.dict, v)
 		c.textBytes += len(v.Str())
 	}
 	return code
+}
+
+func dictKey(v crm.Value) string {
+	if key := v.Str(); key != "" {
+		return key
+	}
+	return string(crm.AppendValue(nil, v))
 }
 
 // visibleLinks returns, for each row, the target row whose columns may be read.
@@ -266,9 +287,9 @@ func intValue(k crm.Kind, n int64) crm.Value {
 
 // bytes estimates the column's memory use.
 func (c *column) bytes() int {
-	n := 8*cap(c.ints) + 8*cap(c.present) + 2*cap(c.currency) + 4*cap(c.codes) + 4*cap(c.links) + 8*cap(c.sources) + 96*len(c.oversized) + 120*len(c.dict)
+	n := 8*cap(c.ints) + 8*cap(c.present) + 2*cap(c.currency) + 4*cap(c.codes) + 4*cap(c.links) + 8*cap(c.sources) + 96*len(c.oversized) + 72*cap(c.dict)
 	if c.textGroups != nil {
-		n += c.textBytes + c.textGroups.bytes() + c.folded.bytes()
+		n += c.textBytes + c.index.bytes() + c.textGroups.bytes() + c.folded.bytes()
 	}
 	return n
 }

@@ -242,7 +242,7 @@ func (c *column) linksMask(n *query.Node) mask {
 	}
 	passes[0] = n.Test(crm.Value{})
 	for _, v := range n.Values {
-		if row, ok := c.target.rows[v.Link()]; ok {
+		if row := c.target.rowOf(v.Link()); row != 0 {
 			passes[row] = !defaultResult
 		}
 	}

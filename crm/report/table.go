@@ -1,6 +1,7 @@
 package report
 
 import (
+	"hash/maphash"
 	"slices"
 	"sync/atomic"
 
@@ -29,9 +30,9 @@ func NewTables(schema *crm.Schema) *Tables {
 type table struct {
 	entity    *crm.Entity
 	owner     *Tables
-	limited   bool // in a view from VisibleOnly: hidden rows are not live, but keep their values
-	needed    bool // some report reads its records
-	rows      map[crm.RecordID]uint32
+	limited   bool           // in a view from VisibleOnly: hidden rows are not live, but keep their values
+	needed    bool           // some report reads its records
+	rows      hashIndex      // of ids
 	ids       []crm.RecordID // by row
 	live      []bool         // by row
 	liveCount int
@@ -49,7 +50,7 @@ func (ts *Tables) table(e *crm.Entity) *table {
 	}
 	t := ts.tables[id]
 	if t == nil {
-		t = &table{entity: e, owner: ts, rates: new(atomic.Pointer[money.Rates]), rows: map[crm.RecordID]uint32{},
+		t = &table{entity: e, owner: ts, rates: new(atomic.Pointer[money.Rates]),
 			ids: make([]crm.RecordID, 1), live: make([]bool, 1), sortKeys: new(sortKeyCache)}
 		ts.tables[id] = t
 	}
@@ -79,6 +80,17 @@ func (ts *Tables) Extend(needs []Need) []*crm.Entity {
 		}
 	}
 	return entitiesToLoad
+}
+
+// Reserve makes room for the given number of records of an entity that Extend returned, which speeds up their load.
+func (ts *Tables) Reserve(entity crm.EntityID, records int) {
+	t := ts.tables[entity]
+	more := max(0, records+1-len(t.ids))
+	t.rows.reserve(records)
+	t.ids, t.live = slices.Grow(t.ids, more), slices.Grow(t.live, more)
+	for _, c := range t.columns {
+		c.reserve(more)
+	}
 }
 
 // Put inserts or replaces a live record; get returns its fields, as
@@ -120,8 +132,8 @@ func (ts *Tables) Delete(entity crm.EntityID, id crm.RecordID) {
 	if t == nil {
 		return
 	}
-	row, ok := t.rows[id]
-	if !ok || !t.live[row] {
+	row := t.rowOf(id)
+	if !t.live[row] {
 		return
 	}
 	t.invalidateRates()
@@ -143,7 +155,7 @@ func (t *table) invalidateRates() {
 func (ts *Tables) Bytes() int {
 	n := 0
 	for _, t := range ts.tables {
-		n += 48*len(t.rows) + 17*len(t.ids) + t.sortKeys.bytes()
+		n += t.rows.bytes() + 17*len(t.ids) + t.sortKeys.bytes()
 		for _, c := range t.columns {
 			n += c.bytes()
 		}
@@ -151,12 +163,19 @@ func (ts *Tables) Bytes() int {
 	return n
 }
 
+func hashID(id crm.RecordID) uint32 { return uint32(maphash.Bytes(hashSeed, id[:])) }
+
+// rowOf returns the row for id, or 0 if it has none.
+func (t *table) rowOf(id crm.RecordID) uint32 {
+	return t.rows.find(hashID(id), func(row uint32) bool { return t.ids[row] == id })
+}
+
 // row returns the row for id, assigning one if necessary.
 func (t *table) row(id crm.RecordID) uint32 {
-	row, ok := t.rows[id]
-	if !ok {
+	row := t.rowOf(id)
+	if row == 0 {
 		row = uint32(len(t.ids))
-		t.rows[id] = row
+		t.rows.add(hashID(id), row)
 		t.ids = append(t.ids, id)
 		t.live = append(t.live, false)
 		for _, c := range t.columns {

@@ -16,7 +16,7 @@ type Visibility map[crm.EntityID][]bool
 // SetVisible records whether a record that was added with Put is visible.
 func (ts *Tables) SetVisible(visibility Visibility, e crm.EntityID, id crm.RecordID, ok bool) {
 	t := ts.tables[e]
-	if row, known := t.rows[id]; known {
+	if row := t.rowOf(id); row != 0 {
 		visibility[e] = extend(visibility[e], len(t.ids))
 		visibility[e][row] = ok
 	}
@@ -40,7 +40,7 @@ func (s *RowSet) Set(row uint32, member bool) {
 func (s RowSet) Bytes() int { return 8 * len(s) }
 
 // RowOf returns the row of a record, which never changes, or 0 if it has none. Extend must have added the entity.
-func (ts *Tables) RowOf(e crm.EntityID, id crm.RecordID) uint32 { return ts.tables[e].rows[id] }
+func (ts *Tables) RowOf(e crm.EntityID, id crm.RecordID) uint32 { return ts.tables[e].rowOf(id) }
 
 // VisibleRows converts rows to an element of a Visibility, with one entry for each row of the entity.
 func (ts *Tables) VisibleRows(e crm.EntityID, rows RowSet) []bool {
