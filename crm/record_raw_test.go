@@ -69,10 +69,18 @@ func TestRaw_MatchesDecodedRecord(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := genRecord().Draw(t, "record")
 		b := crm.AppendRecord(nil, r)
-		if err := raw.Reset(r.Entity, r.ID, b); err != nil {
+		if err := raw.Reset(r.ID, b); err != nil {
 			t.Fatal(err)
 		}
-		clear(b) // raw must not reference the input
+		assertSameFields(t, &raw, r)
+		if err := raw.ResetString(r.ID, string(b)); err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range r.Cells {
+			if got := raw.Peek(c.Field); !got.Equal(r.Value(c.Field)) {
+				t.Fatalf("Peek(%d) = %v, want %v", c.Field, got, c.Value)
+			}
+		}
 		assertSameFields(t, &raw, r)
 	})
 }
@@ -82,7 +90,7 @@ func TestRaw_Damage(t *testing.T) {
 	encoded := crm.AppendRecord(nil, r)
 	var raw crm.Raw
 	for n := range encoded {
-		if raw.Reset(16, rid(1), encoded[:n]) == nil {
+		if raw.Reset(rid(1), encoded[:n]) == nil {
 			t.Errorf("the first %d of %d bytes decoded as a record", n, len(encoded))
 		}
 		if v := raw.Value(16); !v.IsNull() {
@@ -90,7 +98,7 @@ func TestRaw_Damage(t *testing.T) {
 		}
 	}
 	bad := bytes.Replace(encoded, []byte("Acme"), []byte("Ac\xffe"), 1)
-	if err := raw.Reset(16, rid(1), bad); err != nil {
+	if err := raw.Reset(rid(1), bad); err != nil {
 		t.Fatal(err)
 	}
 	if v := raw.Value(17); v.Int() != 4 || raw.Err() != nil {
@@ -99,7 +107,7 @@ func TestRaw_Damage(t *testing.T) {
 	if v := raw.Value(16); !v.IsNull() || raw.Err() == nil {
 		t.Errorf("corrupt field: got %v, want Null and an error", v)
 	}
-	if err := raw.Reset(16, rid(1), encoded); err != nil || raw.Err() != nil {
+	if err := raw.Reset(rid(1), encoded); err != nil || raw.Err() != nil {
 		t.Errorf("Reset did not clear the error: %v, %v", err, raw.Err())
 	}
 }
@@ -108,7 +116,7 @@ func FuzzRaw(f *testing.F) {
 	f.Add(crm.AppendRecord(nil, sampleRecord()))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		var raw crm.Raw
-		rawErr := raw.Reset(16, rid(1), in)
+		rawErr := raw.Reset(rid(1), in)
 		r, err := crm.DecodeRecord(16, rid(1), in)
 		if err == nil {
 			if rawErr != nil {
@@ -128,7 +136,7 @@ func BenchmarkRaw(b *testing.B) {
 	b.ReportAllocs()
 	var raw crm.Raw
 	for b.Loop() {
-		if err := raw.Reset(r.Entity, r.ID, buf); err != nil {
+		if err := raw.Reset(r.ID, buf); err != nil {
 			b.Fatal(err)
 		}
 		raw.Value(17)

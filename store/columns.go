@@ -41,6 +41,7 @@ type Columns struct {
 	recordsReread atomic.Int64
 
 	keysChanged chan struct{} // see KeysChanged
+	textSizes   sync.Map      // textSize by ColumnKey
 
 	mu       sync.Mutex // protects sets and deferred
 	sets     map[crm.EntityID]*columnSet
@@ -367,9 +368,14 @@ const recordsPerRelease = 1 << 14
 // fillTables loads all live records of the entity into ts. The columns then stand in for the records, so a
 // large load releases the pages that it mapped as it goes.
 func (r *Reader) fillTables(ctx context.Context, ts *report.Tables, e *crm.Entity) error {
+	records, err := r.Count(e.ID)
+	if err != nil {
+		return err
+	}
+	ts.Reserve(e.ID, records)
 	var raw crm.Raw
 	get, n := raw.Value, 0
-	err := r.forEachRawRecord(ctx, e.ID, &raw, func(id crm.RecordID) error {
+	err = r.forEachRawRecord(ctx, e.ID, &raw, func(id crm.RecordID) error {
 		ts.Fill(e.ID, id, get)
 		if n++; n%recordsPerRelease == 0 {
 			r.base.kv.ReleaseMappedPages()

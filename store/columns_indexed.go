@@ -87,7 +87,7 @@ func (r *Reader) indexedLimit(e crm.EntityID) int {
 func (r *Reader) selectByIndex(e *crm.Entity, where *query.Expr) (best []crm.RecordID, ok bool) {
 	l := lister{r: r, q: query.List{Entity: e, Where: where}, order: order{entity: e}}
 	limit := r.indexedLimit(e.ID)
-	for _, p := range l.candidatePlans() {
+	for _, p := range l.candidatePlans(where.Bounds()) {
 		if !p.selective {
 			continue
 		}

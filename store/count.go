@@ -5,13 +5,19 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/report"
 )
 
 // Count returns the number of live records of the entity. Its cost does not grow with the number of records or
-// pending edits, unless the Reader hides some records. It then checks every record.
+// pending edits, unless the Reader hides some records. It then uses the columns, or checks every record.
 func (r *Reader) Count(e crm.EntityID) (int, error) {
 	if !r.ShowsAll(e) {
-		return r.mergeRecords(e, false, nil).countVisible(0)
+		scan := func() (int, error) { return r.mergeRecords(e, false, nil).countVisible(0) }
+		def := r.Schema().EntityByID(e)
+		if def == nil {
+			return scan()
+		}
+		return summarize(r, report.Need{Entity: def}, func(ts *report.Tables) int { return ts.Count(e) }, scan)
 	}
 	n, err := r.base.Count(e)
 	if r.overlay == nil || err != nil {
@@ -40,10 +46,16 @@ func (r *Reader) CountChildren(c crm.Child, parent crm.RecordID, limit int) (int
 }
 
 // Elements returns each element of the multi-value field f with the number of live records of e that contain it.
-// It scans all records, at about 0.25 µs each.
+// It uses the columns of [Reader.UseColumns], or scans all records.
 func (r *Reader) Elements(e *crm.Entity, f *crm.Field) (map[string]int, error) {
+	return summarize(r, report.Need{Entity: e, Field: f},
+		func(ts *report.Tables) map[string]int { return ts.Elements(e.ID, f) },
+		func() (map[string]int, error) { return r.scanElements(e, f) })
+}
+
+func (r *Reader) scanElements(e *crm.Entity, f *crm.Field) (map[string]int, error) {
 	out := map[string]int{}
-	l := lister{r: r}
+	l := lister{r: r, raw: new(crm.Raw)}
 	for m := r.mergeRecords(e.ID, false, nil); m.next(); {
 		body, err := m.body()
 		if err != nil {

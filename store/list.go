@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"slices"
 
@@ -43,7 +42,8 @@ func (r *Reader) ListFunc(q query.List, visit func(*crm.Record) error) (Page, er
 	if err != nil {
 		return Page{}, err
 	}
-	l := lister{r: r, q: q, order: o, from: from, pageSize: q.PageSize()}
+	l := lister{r: r, q: q, order: o, from: from, pageSize: q.PageSize(), raw: new(crm.Raw)}
+	l.peek = l.raw.Peek
 	l.evaluator = r.evaluatorFor(q.Where)
 	p := l.choosePlan()
 	l.filter = q.Where.Residual(p.fixedFields)
@@ -85,7 +85,8 @@ type lister struct {
 	scanned  int
 	matched  int // records that passed a test
 	total    int // see Page.Total
-	raw      crm.Raw
+	raw      *crm.Raw
+	peek     func(crm.FieldID) crm.Value // raw.Peek, which would otherwise be allocated for each record
 
 	readsPerMatch int // see errTooFewMatches; 0: no limit
 
@@ -106,7 +107,7 @@ type hit struct {
 	record    *crm.Record // nil: not decoded yet
 }
 
-// encoded returns a copy of the body, which the filter and the decoded record share.
+// encoded returns a copy of the body, which the cache and the decoded record share.
 func (h *hit) encoded() string {
 	if h.bodyCopy == "" {
 		h.bodyCopy = string(h.body)
@@ -134,7 +135,6 @@ func (l *lister) collectInOrder(p plan) error {
 			return err
 		}
 		if ok {
-			h.dropLargeCopy()
 			l.hits = append(l.hits, h)
 		}
 	}
@@ -168,6 +168,8 @@ func (l *lister) skipOffset(m *merge) error {
 
 // collectAndSort scans all records of a plan and keeps the matches that sort first.
 func (l *lister) collectAndSort(p plan) error {
+	var key, last []byte // last, if not nil, is the greatest key that can be on the page
+	wanted := l.q.Offset + l.pageSize + 1
 	for m := p.newMerge(l); m.next(); {
 		h, ok, err := l.match(m)
 		if err != nil {
@@ -176,15 +178,17 @@ func (l *lister) collectAndSort(p plan) error {
 		if !ok {
 			continue
 		}
-		if h.sortKey, err = l.sortKeyOf(&h); err != nil {
+		if key, err = l.appendSortKey(key[:0], &h); err != nil {
 			return err
 		}
-		if l.q.Offset > 0 && h.body != nil {
-			h.bodyCopy = "" // most will be skipped, so free the copy
+		if last != nil && bytes.Compare(key, last) > 0 || bytes.Compare(key, l.from) <= 0 {
+			continue
 		}
-		if bytes.Compare(h.sortKey, l.from) > 0 {
-			h.dropLargeCopy()
-			l.addHit(h)
+		h.sortKey = bytes.Clone(key)
+		if l.hits = append(l.hits, h); len(l.hits) > 4*wanted {
+			if l.sortAndTrim(); len(l.hits) == wanted {
+				last = l.hits[wanted-1].sortKey
+			}
 		}
 	}
 	l.sortAndTrim()
@@ -192,23 +196,18 @@ func (l *lister) collectAndSort(p plan) error {
 	return nil
 }
 
-// sortKeyOf returns the sort key of h, which must be the latest result of match.
-func (l *lister) sortKeyOf(h *hit) ([]byte, error) {
+// appendSortKey appends the sort key of h, which must be the latest result of match.
+func (l *lister) appendSortKey(dst []byte, h *hit) ([]byte, error) {
 	if l.matchesAll { // otherwise match has loaded it
 		if err := l.loadRaw(h); err != nil {
 			return nil, err
 		}
 	}
-	key, err := l.order.sortKey(h.key.ID, l.raw.Peek)
-	return key, cmp.Or(err, l.wrapCorrupt(h, l.raw.Err()))
-}
-
-// addHit adds a hit and periodically drops those that cannot be on the page, so that memory stays
-// proportional to the offset plus the page size.
-func (l *lister) addHit(h hit) {
-	if l.hits = append(l.hits, h); len(l.hits) > 4*(l.q.Offset+l.pageSize+1) {
-		l.sortAndTrim()
+	key, err := l.order.appendSortKey(dst, h.key.ID, l.peek)
+	if err != nil {
+		return nil, err
 	}
+	return key, l.wrapCorrupt(h, l.raw.Err())
 }
 
 func (l *lister) sortAndTrim() {
@@ -230,11 +229,11 @@ func (l *lister) match(m *merge) (h hit, ok bool, err error) {
 		return h, false, err
 	}
 	if !l.showsAll {
-		if ok, err := l.r.isVisible(h.key, &l.raw); !ok || err != nil {
+		if ok, err := l.r.isVisible(h.key, l.raw); !ok || err != nil {
 			return h, false, err
 		}
 	}
-	if ok = l.evaluator.Match(l.filter, h.key.ID, l.raw.Peek); l.evaluator.Err != nil {
+	if ok = l.evaluator.Match(l.filter, h.key.ID, l.peek); l.evaluator.Err != nil {
 		return h, false, l.evaluator.Err
 	}
 	if ok {
@@ -284,7 +283,10 @@ func (l *lister) decode(h *hit, fields []crm.FieldID) (*crm.Record, error) {
 
 // loadRaw loads the hit into l.raw.
 func (l *lister) loadRaw(h *hit) error {
-	return l.wrapCorrupt(h, l.raw.ResetString(h.key.Entity, h.key.ID, h.encoded()))
+	if h.bodyCopy != "" {
+		return l.wrapCorrupt(h, l.raw.ResetString(h.key.ID, h.bodyCopy))
+	}
+	return l.wrapCorrupt(h, l.raw.Reset(h.key.ID, h.body))
 }
 
 func (l *lister) wrapCorrupt(h *hit, err error) error {
@@ -303,13 +305,11 @@ func (l *lister) page(visit func(*crm.Record) error) (Page, error) {
 	}
 	fields := l.neededFields()
 	for i := range n {
-		rec, err := l.decode(&l.hits[i], fields)
+		stored, err := l.decode(&l.hits[i], fields)
 		if err != nil {
 			return Page{}, err
 		}
-		if s := l.r.scope; s != nil && s.HidesFields(rec.Entity) {
-			rec = s.StripHidden(rec.Clone())
-		}
+		rec := l.r.withoutHidden(stored)
 		l.hits[i].dropLargeCopy()
 		full := i == n-1
 		if visit == nil {
@@ -320,12 +320,21 @@ func (l *lister) page(visit func(*crm.Record) error) (Page, error) {
 			return Page{}, err
 		}
 		if full && i+1 < len(l.hits) {
-			key, err := l.order.sortKey(rec.ID, rec.Value)
+			// An export may be sorted by a link to records that the actor can read but not export.
+			key, err := l.order.appendSortKey(nil, rec.ID, l.r.readable().withoutHidden(stored).Value)
 			p.Next = l.order.cursor(key)
 			return p, err
 		}
 	}
 	return p, nil
+}
+
+// withoutHidden returns rec, or a copy without the fields that r hides.
+func (r *Reader) withoutHidden(rec *crm.Record) *crm.Record {
+	if r.scope != nil && r.scope.HidesFields(rec.Entity) {
+		return r.scope.StripHidden(rec.Clone())
+	}
+	return rec
 }
 
 // neededFields returns the fields that the caller and the next cursor need, or nil for all.

@@ -1,23 +1,11 @@
 package store
 
 import (
-	"context"
 	"errors"
-	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/report"
 )
-
-// A columnSource is the cache that a Reader's lists may use.
-type columnSource struct {
-	ctx   context.Context // of the read
-	cache *Columns        // may be nil
-}
-
-// UseColumns lets r, and the Readers that are later derived from it, serve lists from c if no index serves them well. The
-// results are the same.
-func (r *Reader) UseColumns(ctx context.Context, c *Columns) { r.columns = columnSource{ctx, c} }
 
 const (
 	// columnRowsPerRecordRead is the number of rows of columns that can be filtered and sorted in the time it takes to
@@ -25,21 +13,15 @@ const (
 	columnRowsPerRecordRead = 400
 	// spareMatches is the number of matches by which a scan may fall behind lister.readsPerMatch, by chance.
 	spareMatches = 4
-	// scansAfterEviction is the number of lists that scan an entity before its evicted columns are loaded again. It limits
-	// the cost of columns that do not fit in the cache.
-	scansAfterEviction = 16
 )
 
 // errTooFewMatches ends a scan in sort order that reads more than lister.readsPerMatch records for each that it keeps.
 var errTooFewMatches = errors.New("too few records match")
 
-// collect fills l.hits. It follows the plan if that costs less than a pass over the columns, and otherwise uses those. If they
-// are not loaded yet, it follows the plan anyway, and has them loaded for the next list.
+// collect fills l.hits. It follows the plan if that costs less than a pass over the columns, and otherwise uses those.
 func (l *lister) collect(p plan) error {
 	r := l.r
-	// Cached visibility describes an actor's plain read access to stored records.
-	isPlainRead := !r.isWritable() && r.unsaved == nil && r.beforeAction == nil && r.limit == nil
-	if r.columns.cache == nil || !isPlainRead || l.q.Entity.System || p.ordered && l.matchesAll {
+	if !r.mayUseColumns(l.q.Entity) || p.ids != nil || p.ordered && l.matchesAll {
 		return l.collectByPlan(p)
 	}
 	records, err := r.base.Count(l.q.Entity.ID)
@@ -64,20 +46,36 @@ func (l *lister) collect(p plan) error {
 	}
 	def := &report.List{Entity: l.q.Entity, Where: l.q.Where, Order: l.order.terms(), IDDesc: l.order.idDesc,
 		After: l.from, Offset: l.q.Offset, Limit: l.pageSize + 1}
-	c, needs := r.columns.cache, def.Needs()
-	if slices.ContainsFunc(needs, isUnfitForLists) || slices.ContainsFunc(needs, l.scansForVisibility) {
+	needs, ok := currentNeeds(r.readable().Schema(), def.Needs())
+	if !ok || r.scansForVisibility(needs[0]) {
 		return l.collectByPlan(p)
 	}
-	s := c.setFor(l.q.Entity.ID)
-	if s.bytes.Load() == 0 && s.scansBeforeLoad.Add(-1) >= 0 {
-		return l.collectByPlan(p)
+	return r.readable().answer(columnQuery{
+		needs:        needs,
+		waitsForLoad: l.q.Offset > MaxOffset,
+		fromRecords:  func() error { return l.collectByPlan(p) },
+		fromColumns: func(s *columnSet) error {
+			l.scanned += records / columnRowsPerRecordRead
+			return l.collectFromColumns(s, def, needs)
+		},
+	})
+}
+
+// currentNeeds returns needs with the definitions of schema, or false if it lacks one. An export keeps its query across
+// changes of the schema, and the cache must not keep its definitions.
+func currentNeeds(schema *crm.Schema, needs []report.Need) ([]report.Need, bool) {
+	for i, old := range needs {
+		key := ColumnKey{Entity: old.Entity.ID, Part: old.Part}
+		if old.Field != nil {
+			key.Field = old.Field.ID
+		}
+		n, ok := key.need(schema)
+		if !ok || n.Field != nil && n.Field.Kind != old.Field.Kind {
+			return nil, false
+		}
+		needs[i] = n
 	}
-	if s.canDeferLoad(needs) && l.q.Offset <= MaxOffset {
-		defer c.deferLoad(s, needs)
-		return l.collectByPlan(p)
-	}
-	l.scanned += records / columnRowsPerRecordRead
-	return l.collectFromColumns(s, def)
+	return needs, true
 }
 
 // selectsAtMost reports whether the ranges of a selective plan have at most n rows in the base.
@@ -89,20 +87,16 @@ func (l *lister) selectsAtMost(p plan, n int) bool {
 	return n >= 0
 }
 
-// isUnfitForLists reports whether a column would be too large, or could not decide a filter.
-func isUnfitForLists(n report.Need) bool {
-	return n.Field != nil && (n.Field.IsLongText() || n.Field.Kind.Opaque())
-}
-
-// scansForVisibility reports whether finding the visible rows of a column would read all records of its entity.
-func (l *lister) scansForVisibility(n report.Need) bool {
-	return !l.r.ShowsAll(n.Entity.ID) && !l.r.scope.DecidesFromInputs(n.Entity)
-}
-
 // collectFromColumns selects the page in the columns, and reads only its records.
-func (l *lister) collectFromColumns(s *columnSet, def *report.List) error {
+func (l *lister) collectFromColumns(s *columnSet, def *report.List, needs []report.Need) error {
 	var ids []crm.RecordID
-	err := s.use(l.r.columns.ctx, l.r, def.Needs(), func(ts *report.Tables) error {
+	ctx := l.r.columns.ctx
+	err := s.use(ctx, l.r.readable(), needs, func(ts *report.Tables) (err error) {
+		if l.r.beforeAction != nil {
+			if def.Only, err = s.visibility.visibleRecords(ctx, l.r, s.tables, s.loadedState, needs[:1]); err != nil {
+				return err
+			}
+		}
 		ids, l.total = ts.List(def)
 		return nil
 	})
@@ -122,7 +116,6 @@ func (l *lister) collectFromColumns(s *columnSet, def *report.List) error {
 			return &crm.Error{Code: crm.CodeInternal, Op: "list", Item: def.Entity.Name,
 				Message: "the cached permissions are out of date; restart the node and report this error"}
 		}
-		h.dropLargeCopy()
 		l.hits = append(l.hits, h)
 	}
 	return nil

@@ -1,7 +1,9 @@
 package store
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -57,4 +59,70 @@ func TestList_RarelyLoadsColumnsThatDoNotFit(t *testing.T) {
 	if got := c.Stats(); got.Scans != 1 || got.Bytes != 0 {
 		t.Errorf("got %+v, want one load and an empty cache", got)
 	}
+}
+
+func TestList_CachesLongTextOnlyIfItFits(t *testing.T) {
+	db, e := openBase(t), accountEntity()
+	e.Fields[slices.IndexFunc(e.Fields, func(f *crm.Field) bool { return f.ID == accountCity })].Max = crm.MaxLongText
+	put(t, db, metadataRecords(1, e)...)
+	putAccountsWith(t, db, 300, accountCity, func(i int) crm.Value { return crm.TextValue(fmt.Sprint(strings.Repeat("x", 1000), i)) })
+	for limit, wantLoads := range map[int64]int64{2 << 20: 0, 4 << 20: 1} {
+		c := NewColumns(limit)
+		readBase(t, db, func(rd *Reader) error {
+			rd.UseColumns(t.Context(), c)
+			for round := range 3 {
+				page, err := rd.List(parseList(t, rd, "account", `city.contains("x299")`, ""))
+				if err != nil || len(page.Records) != 1 || round > 0 && (page.Scanned < 50) != (wantLoads > 0) {
+					t.Errorf("limit %d: got %d records after reading %d, %v", limit, len(page.Records), page.Scanned, err)
+				}
+			}
+			return nil
+		})
+		if got := c.Stats().Scans; got != wantLoads {
+			t.Errorf("limit %d: got %d loads, want %d", limit, got, wantLoads)
+		}
+	}
+}
+
+func putAccountsWith(t *testing.T, db *DB, n int, f crm.FieldID, value func(int) crm.Value) {
+	t.Helper()
+	accounts := make([]*crm.Record, n)
+	for i := range accounts {
+		accounts[i] = account(1+i, 16, 2, "Acme")
+		setCell(accounts[i], f, value(i))
+	}
+	put(t, db, accounts...)
+}
+
+func TestElements_ReadsNoRecordsFromColumns(t *testing.T) {
+	const accounts = 500
+	db := openBaseWithSchema(t)
+	putAccountsWith(t, db, accounts, accountTags, func(int) crm.Value { return crm.ChoicesValue("new", "vip") })
+	readBase(t, db, func(rd *Reader) error {
+		rd.UseColumns(t.Context(), NewColumns(0))
+		e := rd.Schema().Entity("account")
+		count := func() {
+			if got, err := rd.Elements(e, e.Field("tags")); err != nil || got["vip"] != accounts {
+				t.Errorf("got %v, %v", got, err)
+			}
+		}
+		count()
+		if got := testing.AllocsPerRun(3, count); got > accounts/10 {
+			t.Errorf("got %v allocations for %d records", got, accounts)
+		}
+		return nil
+	})
+}
+
+func TestList_ScanCopiesOnlyTheSortedValues(t *testing.T) {
+	const deals = 5000
+	db := openBaseWithSchema(t)
+	putDeals(t, db, deals)
+	readBase(t, db, func(rd *Reader) (err error) {
+		q := parseList(t, rd, "deal", "", "close_date,amount")
+		if got := testing.AllocsPerRun(1, func() { _, err = rd.List(q) }); got > 1.5*deals {
+			t.Errorf("got %v allocations for %d records", got, deals)
+		}
+		return err
+	})
 }

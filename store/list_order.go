@@ -46,7 +46,7 @@ func orderOf(r *Reader, q query.List) order {
 }
 
 // appendName appends everything on which appendKey depends, other than the value.
-func (o order) appendName(dst []byte, k query.Key) []byte {
+func (o *order) appendName(dst []byte, k query.Key) []byte {
 	dst = fmt.Appendf(dst, " %d %v%s", k.Field.ID, k.Desc, collationOf(o.entity, k.Field))
 	for _, s := range k.Field.Settings {
 		dst = append(dst, s.ID...)
@@ -89,7 +89,7 @@ func titleTerm(r *Reader, e *crm.Entity, k query.Key) (term report.SortTerm, ok 
 }
 
 // terms returns the parts of the sort key before the ID.
-func (o order) terms() (terms []report.SortTerm) {
+func (o *order) terms() (terms []report.SortTerm) {
 	for _, k := range o.keys {
 		if title, ok := o.titles[k.Field]; ok {
 			terms = append(terms, title)
@@ -103,14 +103,13 @@ func (o order) terms() (terms []report.SortTerm) {
 }
 
 // hasSingleDirection reports whether all keys sort in the same direction.
-func (o order) hasSingleDirection() bool {
+func (o *order) hasSingleDirection() bool {
 	return !slices.ContainsFunc(o.keys, func(k query.Key) bool { return k.Desc != o.idDesc })
 }
 
-// sortKey returns a key whose byte order matches the sort order of the records. value returns the value of
+// appendSortKey appends a key whose byte order matches the sort order of the records. value returns the value of
 // one field of the record. The error comes from reading a linked record.
-func (o order) sortKey(id crm.RecordID, value func(crm.FieldID) crm.Value) ([]byte, error) {
-	b := make([]byte, 0, 64)
+func (o *order) appendSortKey(b []byte, id crm.RecordID, value func(crm.FieldID) crm.Value) ([]byte, error) {
 	for _, k := range o.keys {
 		if title, ok := o.titles[k.Field]; ok {
 			linked := func(crm.FieldID) crm.Value { return crm.Value{} }
@@ -133,7 +132,7 @@ func (o order) sortKey(id crm.RecordID, value func(crm.FieldID) crm.Value) ([]by
 
 // appendKey appends the part of a sort key for one value. No index key is a prefix of another, so inverting the bits of
 // the keys reverses their order.
-func (o order) appendKey(b []byte, k query.Key, v crm.Value) []byte {
+func (o *order) appendKey(b []byte, k query.Key, v crm.Value) []byte {
 	if sortsBySetting(k) {
 		b = appendSettingRank(b, k, v)
 	}
@@ -159,12 +158,12 @@ func invert(b []byte) {
 	}
 }
 
-func (o order) cursor(sortKey []byte) string {
+func (o *order) cursor(sortKey []byte) string {
 	return base64.RawURLEncoding.EncodeToString(append(binary.BigEndian.AppendUint32(nil, o.checksum), sortKey...))
 }
 
 // parseCursor returns the sort key in the cursor, or nil if s is empty.
-func (o order) parseCursor(s string) ([]byte, error) {
+func (o *order) parseCursor(s string) ([]byte, error) {
 	if s == "" {
 		return nil, nil
 	}

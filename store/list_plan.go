@@ -9,9 +9,10 @@ import (
 	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
-// A plan is a query plan for a list: a full scan, or ranges of one index.
+// A plan is a query plan for a list: a full scan, ranges of one index, or the records that the filter names.
 type plan struct {
-	index         *crm.Index // nil for a full scan in ID order
+	ids           []crm.RecordID // if not nil, the only candidates, in ascending order; the other fields are then zero
+	index         *crm.Index     // nil for a full scan in ID order
 	ranges        []keyRange
 	prefixLengths []int    // for each range, the length of the key prefix fixed by equality bounds
 	ordered       bool     // yields records in the requested order
@@ -42,7 +43,11 @@ const smallScanRows = 100
 // an index in the requested order, whose scan can stop once the page is full, and otherwise falls back to
 // the most selective index. Rows are counted only to choose between plans of which none subsumes another.
 func (l *lister) choosePlan() plan {
-	plans := l.candidatePlans()
+	bounds := l.q.Where.Bounds()
+	if ids := namedIDs(bounds); ids != nil {
+		return plan{ids: ids}
+	}
+	plans := l.candidatePlans(bounds)
 	if len(plans) == 1 {
 		return plans[0]
 	}
@@ -57,10 +62,27 @@ func (l *lister) choosePlan() plan {
 	return best
 }
 
+// namedIDs returns the sorted values of an equality bound on the ID, or nil if there is no such bound.
+func namedIDs(bounds []query.Bound) []crm.RecordID {
+	for _, b := range bounds {
+		if b.Field.ID != crm.FieldIDField || b.Op != query.Eq && b.Op != query.In {
+			continue
+		}
+		ids := []crm.RecordID{}
+		for _, v := range b.Values {
+			if id, err := crm.ParseRecordID(crm.FoldText(v.Str())); err == nil { // any other text matches no record
+				ids = append(ids, id)
+			}
+		}
+		slices.SortFunc(ids, func(a, b crm.RecordID) int { return bytes.Compare(a[:], b[:]) })
+		return slices.Compact(ids)
+	}
+	return nil
+}
+
 // candidatePlans returns the plans that no other subsumes. If there are several, at least one is selective.
-func (l *lister) candidatePlans() []plan {
+func (l *lister) candidatePlans(bounds []query.Bound) []plan {
 	plans := []plan{{ordered: len(l.order.keys) == 0}}
-	bounds := l.q.Where.Bounds()
 	for i := range l.q.Entity.Indexes {
 		x := &l.q.Entity.Indexes[i]
 		if !hasBound(bounds, x.Fields[0]) && !l.sortedBy(x.Fields) {
@@ -240,6 +262,9 @@ func (r keyRange) below(hi []byte) keyRange {
 // newMerge returns a merge that iterates over the plan's rows. An ordered plan resumes at the list's
 // cursor.
 func (p plan) newMerge(l *lister) *merge {
+	if p.ids != nil {
+		return l.r.mergeIDs(l.q.Entity.ID, p.ids)
+	}
 	desc := p.ordered && l.order.idDesc
 	var from []byte
 	if p.ordered && l.from != nil {

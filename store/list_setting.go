@@ -28,7 +28,7 @@ func appendSettingRank(dst []byte, k query.Key, v crm.Value) []byte {
 // setting at a time. It reports false, and collects nothing, if p is cheap or the settings' records do not fill the page:
 // the index lacks the records without a value.
 func (l *lister) collectBySetting(p plan) (bool, error) {
-	if len(l.order.keys) != 1 || !sortsBySetting(l.order.keys[0]) {
+	if p.ids != nil || len(l.order.keys) != 1 || !sortsBySetting(l.order.keys[0]) {
 		return false, nil
 	}
 	if p.selective {

@@ -59,7 +59,7 @@ var rawPool = sync.Pool{New: func() any { return new(crm.Raw) }}
 func titleFromEncoding(r *Reader, def *crm.Entity, k RecordKey, encoded string) (string, error) {
 	raw := rawPool.Get().(*crm.Raw)
 	defer rawPool.Put(raw)
-	if err := raw.ResetString(k.Entity, k.ID, encoded); err != nil {
+	if err := raw.ResetString(k.ID, encoded); err != nil {
 		return "", r.corruptRecordError(k, false, err)
 	}
 	if r.scope != nil {

@@ -102,6 +102,25 @@ func (r *Reader) mergeRecords(e crm.EntityID, desc bool, from []byte) *merge {
 	return m
 }
 
+// mergeIDs is like mergeRecords for only the given records, which must be in ascending order and need not exist.
+func (r *Reader) mergeIDs(e crm.EntityID, ids []crm.RecordID) *merge {
+	m := newMerge(r, e)
+	m.holdsRecords = true
+	add := func(overlay bool, get func(RecordKey) []byte) {
+		var rows []row
+		for i, id := range ids {
+			if v := get(RecordKey{e, id}); v != nil {
+				rows = append(rows, row{key: ids[i][:], value: v})
+			}
+		}
+		m.addList(rowSource{rows: rows}, keyRange{}, 0, overlay)
+	}
+	if add(false, r.base.liveValue); m.hasOverlay {
+		add(true, func(k RecordKey) []byte { return r.overlay.get(bucketOverlay, r.overlay.recordKey(k)) })
+	}
+	return m
+}
+
 // rangeAfter restricts rng to the keys after key in the direction of iteration.
 func rangeAfter(rng keyRange, key []byte, desc bool) keyRange {
 	switch {
@@ -323,7 +342,7 @@ func (m *merge) isBodyVisible(body []byte) (bool, error) {
 	if m.r.ShowsAll(m.key.Entity) {
 		return true, nil
 	}
-	if err := m.raw.Reset(m.key.Entity, m.key.ID, body); err != nil {
+	if err := m.raw.Reset(m.key.ID, body); err != nil {
 		return false, m.r.corruptRecordError(m.key, m.inOverlay, err)
 	}
 	return m.r.isVisible(m.key, &m.raw)
@@ -347,7 +366,7 @@ func (m *merge) countVisible(limit int) (n int, err error) {
 func (m *merge) readRaw(raw *crm.Raw) error {
 	body, err := checksum.Verify(m.r.base.recordKey(m.key), m.value)
 	if err == nil {
-		err = raw.Reset(m.key.Entity, m.key.ID, body)
+		err = raw.Reset(m.key.ID, body)
 	}
 	if err == nil && raw.Deleted() && !m.inOverlay {
 		err = errDanglingRow

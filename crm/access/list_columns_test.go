@@ -3,8 +3,10 @@ package access_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -20,8 +22,9 @@ import (
 const listedRecords = 60 // of each entity
 
 var (
-	listUsers = []string{"admin", "sales", "service", "mate", "of-own", "of-team", "of-territory"}
-	listTexts = []string{"Ångström", "angstrom", "Łódź  Mills", "zebra", "Zebra", "ab", "abc", "東京", strings.Repeat("long ", 25)}
+	listEntities = []string{"account", "contact", "activity"}
+	listUsers    = []string{"admin", "sales", "service", "mate", "of-own", "of-team", "of-territory"}
+	listTexts    = []string{"Ångström", "angstrom", "Łódź  Mills", "zebra", "Zebra", "ab", "abc", "東京", strings.Repeat("long ", 25)}
 
 	listConditions = map[string][]string{
 		"account": {`name.contains("STROM")`, `name.startsWith("ab")`, `name.endsWith("z mills")`, `name != "zebra"`, `name < "b"`,
@@ -30,20 +33,22 @@ var (
 			`exists(contact, last_name == "zebra")`, `annual_revenue.currency == "USD"`, `territory == "oslo"`},
 		"contact": {`account.name.contains("a")`, `account.name != "zebra"`, `account.owner.name == "mate"`, `has(owner)`,
 			`account.number_of_employees > 2`, `first_name == last_name`, `last_name == "ZEBRA"`, `account.annual_revenue > "1 EUR"`},
+		"activity": {`body.contains("ODZ M")`, `body.contains("a 東")`, `body == null`, `subject.contains("b")`, `account.name.contains("a")`},
 	}
 	listSortFields = map[string][]string{
-		"account": {"name", "number_of_employees", "website", "rating", "annual_revenue", "owner", "updated_at", "id"},
-		"contact": {"account", "owner", "first_name", "last_name", "created_at"},
+		"account":  {"name", "number_of_employees", "website", "rating", "annual_revenue", "owner", "updated_at", "id"},
+		"contact":  {"account", "owner", "first_name", "last_name", "created_at"},
+		"activity": {"account", "subject", "body"},
 	}
 )
 
-// A listTrial edits and lists random accounts and contacts.
+// A listTrial edits and lists random records.
 type listTrial struct {
 	*fixture
 	rnd         *rand.Rand
 	journal     *store.Journal
 	columns     *store.Columns
-	fromColumns int // pages
+	fromColumns map[access.Action]int // pages
 }
 
 func oneOf[T any](rnd *rand.Rand, values ...T) T { return values[rnd.IntN(len(values))] }
@@ -60,15 +65,19 @@ func (x *listTrial) randomFields(entity string) fields {
 		return fields{"owner": owner, "account": link(x.anyRecord("account")),
 			"last_name": oneOf(rnd, listTexts[:8]...), "first_name": optional(oneOf(rnd, listTexts[:8]...))}
 	}
+	if entity == "activity" {
+		return fields{"owner": owner, "account": link(x.anyRecord("account")), "at": "2026-01-01T00:00:00Z",
+			"subject": oneOf(rnd, listTexts[:8]...), "body": optional(text + "\n" + oneOf(rnd, listTexts...))}
+	}
 	amount := fmt.Sprint(rnd.IntN(5), oneOf(rnd, " ", ".5 ", ".50 "), oneOf(rnd, "EUR", "USD", "CHF"))
 	return fields{"owner": owner, "name": text, "territory": oneOf(rnd, "lisbon", "oslo"), "annual_revenue": optional(amount),
 		"number_of_employees": optional(rnd.IntN(6)), "website": optional(fmt.Sprintf("https://%d.example.com", rnd.IntN(30))),
-		"rating": optional(oneOf(rnd, "hot", "cold")), "tags": optional([]string{oneOf(rnd, "vip", "new")})}
+		"rating": optional(oneOf(rnd, "hot", "cold")), "tags": optional([]string{oneOf(rnd, "vip", "new"), fmt.Sprint("tag", rnd.IntN(40))})}
 }
 
 // edit commits a random edit, which may be refused, or adds a pending one.
 func (x *listTrial) edit() error {
-	entity := oneOf(x.rnd, "account", "contact")
+	entity := oneOf(x.rnd, listEntities...)
 	patch := x.op("patch", entity, x.anyRecord(entity), x.randomFields(entity))
 	switch x.rnd.IntN(12) {
 	case 0:
@@ -113,8 +122,8 @@ func (x *listTrial) randomSort(entity string) string {
 }
 
 // compare pages through a random list with the columns, and compares it with a single page without them.
-func (x *listTrial) compare(plain *store.Reader) error {
-	entity := oneOf(x.rnd, "account", "contact")
+func (x *listTrial) compare(plain, cached *store.Reader) error {
+	entity := oneOf(x.rnd, listEntities...)
 	filter, sort := x.randomFilter(entity), x.randomSort(entity)
 	dollar := money.Rate{Base: "EUR", Currency: "USD", Rate: crm.DecimalValue(oneOf[int64](x.rnd, 7, 20), 1, "")}
 	q := query.List{Entity: plain.Schema().Entity(entity), Limit: query.MaxLimit}
@@ -128,12 +137,22 @@ func (x *listTrial) compare(plain *store.Reader) error {
 	} else if err != nil {
 		return err
 	}
+	action := oneOf(x.rnd, access.Read, access.Read, access.Export)
+	if action != access.Read {
+		var plainErr, cachedErr error
+		plain, plainErr = plain.ForAction(action)
+		cached, cachedErr = cached.ForAction(action)
+		if err := errors.Join(plainErr, cachedErr); err != nil || plain.Schema().Entity(entity) == nil {
+			return err
+		}
+	}
+	if err := compareCounts(plain, cached, q.Entity); err != nil {
+		return err
+	}
 	all, err := plain.List(q)
 	if err != nil {
 		return err
 	}
-	cached := *plain
-	cached.UseColumns(x.Context(), x.columns)
 	for rest := all.Records; ; {
 		q.Limit, q.Offset = 1+x.rnd.IntN(8), oneOf(x.rnd, 0, x.rnd.IntN(20))
 		page, err := cached.List(q)
@@ -147,24 +166,46 @@ func (x *listTrial) compare(plain *store.Reader) error {
 		if !same || (page.Next == "") != (len(rest) == 0) || page.Total != 0 && page.Total != len(all.Records) {
 			return fmt.Errorf("%s where %s by %q: wrong page before the last %d of %d records", entity, filter, sort, len(rest), len(all.Records))
 		}
-		x.fromColumns += min(page.Total, 1)
+		x.fromColumns[action] += min(page.Total, 1)
 		if q.Cursor = page.Next; q.Cursor == "" {
 			return nil
 		}
 	}
 }
 
-func (x *listTrial) compareAs(user string) error {
+func compareCounts(plain, cached *store.Reader, e *crm.Entity) error {
+	want, wantErr := plain.Count(e.ID)
+	got, err := cached.Count(e.ID)
+	if got != want {
+		return fmt.Errorf("%s: counted %d records, want %d", e.Name, got, want)
+	}
+	if err := errors.Join(err, wantErr); err != nil || e.Field("tags") == nil {
+		return err
+	}
+	wantTags, wantErr := plain.Elements(e, e.Field("tags"))
+	gotTags, err := cached.Elements(e, e.Field("tags"))
+	if !maps.Equal(gotTags, wantTags) {
+		return fmt.Errorf("%s: got tags %v, want %v", e.Name, gotTags, wantTags)
+	}
+	return errors.Join(err, wantErr)
+}
+
+// readAs calls fn with Readers for a user, without and with the columns.
+func (x *listTrial) readAs(user string, fn func(plain, cached *store.Reader) error) error {
 	return x.journal.View(func(overlay *store.JournalTx) error {
 		return x.db.View(func(base *store.Tx) error {
 			rd, err := store.NewReader(base, overlay)
-			if err == nil {
-				rd, err = rd.As(user+"@example.com", access.Read, time.Now())
-			}
 			if err != nil {
 				return err
 			}
-			return x.compare(rd)
+			withColumns := *rd
+			withColumns.UseColumns(x.Context(), x.columns)
+			plain, plainErr := rd.As(user+"@example.com", access.Read, time.Now())
+			cached, err := withColumns.As(user+"@example.com", access.Read, time.Now())
+			if err := errors.Join(plainErr, err); err != nil {
+				return err
+			}
+			return fn(plain, cached)
 		})
 	})
 }
@@ -176,11 +217,13 @@ func newListTrial(t *testing.T, seed uint64) *listTrial {
 	}
 	t.Cleanup(func() { journal.Close() })
 	x := &listTrial{fixture: newFixture(t), rnd: rand.New(rand.NewPCG(seed, 1)), journal: journal, columns: store.NewColumns(0)}
-	for _, level := range []string{"own", "team", "territory"} {
-		x.assertAccepted(x.editAs("admin", "create", "permission", level, fields{"role": level, "entity": "*", "read": level}))
+	x.fromColumns = map[access.Action]int{}
+	for i, level := range []string{"own", "team", "territory"} {
+		permission := fields{"role": level, "entity": "*", "read": level, "export": []string{"all", "own", "team"}[i]}
+		x.assertAccepted(x.editAs("admin", "create", "permission", level, permission))
 		x.addUser("of-"+level, fields{"roles": []string{level}, "team": "north"})
 	}
-	for _, entity := range []string{"account", "contact"} {
+	for _, entity := range listEntities {
 		for i := range listedRecords {
 			x.assertAccepted(x.editAs("cluster", "create", entity, fmt.Sprint(entity, i), x.randomFields(entity)))
 		}
@@ -202,12 +245,63 @@ func TestList_FromColumnsEqualsAScan(t *testing.T) {
 				err = x.edit()
 			}
 			user := oneOf(x.rnd, listUsers...)
-			if err = errors.Join(err, x.compareAs(user)); err != nil {
+			if err = errors.Join(err, x.readAs(user, x.compare)); err != nil {
 				t.Fatalf("seed %d, list %d, as %s: %v", seed, i, user, err)
 			}
 		}
-		if x.fromColumns < lists {
-			t.Errorf("seed %d: only %d pages came from the columns", seed, x.fromColumns)
+		if x.fromColumns[access.Read] < lists/2 || x.fromColumns[access.Export] < lists/10 {
+			t.Errorf("seed %d: too few pages came from the columns: %v", seed, x.fromColumns)
+		}
+	}
+}
+
+func TestCounts_UseTheColumnsForARestrictedUser(t *testing.T) {
+	x := newListTrial(t, 0)
+	err := x.readAs("of-own", func(plain, cached *store.Reader) error {
+		for _, e := range []*crm.Entity{plain.Schema().Entity("account"), plain.Schema().Entity("activity")} {
+			before := x.columns.Stats().AccessChecks
+			for range 4 {
+				if _, err := cached.Count(e.ID); err != nil {
+					return err
+				}
+			}
+			if checks := x.columns.Stats().AccessChecks - before; checks < listedRecords || checks >= 2*listedRecords {
+				t.Errorf("%s: the cache checked %d records, want each once", e.Name, checks)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestList_ByIDReadsOnlyThoseRecords(t *testing.T) {
+	x := newListTrial(t, 0)
+	compare := func(plain, cached *store.Reader) error {
+		ids := []string{"not an ID"}
+		for range 4 {
+			id := x.op("patch", "account", x.anyRecord("account"), nil).Record
+			ids = append(ids, oneOf(x.rnd, id.String(), strings.ToUpper(id.String())), id.Derive("copy").String())
+		}
+		filter, sort := oneOf(x.rnd, `id in ["`+strings.Join(ids, `","`)+`"]`, `id == "`+ids[1]+`"`), oneOf(x.rnd, "", "-id", "name")
+		list := func(rd *store.Reader, filter string) (store.Page, error) {
+			e := rd.Schema().Entity("account")
+			where, filterErr := query.Parse(rd.Schema(), e, filter)
+			keys, sortErr := query.ParseSort(e, sort)
+			page, err := rd.List(query.List{Entity: e, Where: where, Sort: keys})
+			return page, errors.Join(filterErr, sortErr, err)
+		}
+		want, wantErr := list(plain, filter+" || created_at == null")
+		got, err := list(cached, filter)
+		if !reflect.DeepEqual(got.Records, want.Records) || got.Scanned > len(ids) {
+			t.Errorf("%s: got %d records after reading %d, want %d", filter, len(got.Records), got.Scanned, len(want.Records))
+		}
+		return errors.Join(err, wantErr)
+	}
+	for range 200 {
+		if err := errors.Join(x.edit(), x.readAs(oneOf(x.rnd, listUsers...), compare)); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

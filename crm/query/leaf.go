@@ -50,7 +50,7 @@ func (n *Node) Test(v crm.Value) bool {
 }
 
 // FoldedTest returns the equivalent of [Node.Test] for a caller that has [crm.FoldText] of a value that is not null. It
-// returns nil unless the values are short texts whose folded form decides the condition. Every text that passes contains part.
+// returns nil unless the values are texts whose folded form decides the condition. Every text that passes contains part.
 func (n *Node) FoldedTest() (test func(folded string) bool, part string) {
 	kind := n.Path.Kind()
 	if kind != crm.Text && kind != crm.Email && kind != crm.URL && kind != crm.Phone {

@@ -13,6 +13,7 @@ import (
 type List struct {
 	Entity *crm.Entity
 	Where  *query.Expr // nil: every record
+	Only   Visibility  // further limits the listed records, but not those that Where and Order read; may be nil
 	Order  []SortTerm
 	IDDesc bool   // the bits of the ID are inverted in the sort key
 	After  []byte // the page has only records with a greater sort key; may be nil
@@ -54,6 +55,13 @@ func (ts *Tables) List(l *List) (page []crm.RecordID, total int) {
 	for _, n := range conjuncts(l.Where) {
 		where.add(t, n, false)
 	}
+	if allowed, limited := l.Only[l.Entity.ID]; limited {
+		where.masks = append(where.masks, func(rows []uint32, out []bool) {
+			for i, row := range rows {
+				out[i] = int(row) < len(allowed) && allowed[row]
+			}
+		})
+	}
 	order := t.orderOf(l)
 	wanted := min(l.Offset, t.liveCount) + l.Limit
 	var kept []uint32
@@ -80,6 +88,28 @@ func (ts *Tables) List(l *List) (page []crm.RecordID, total int) {
 		page = append(page, t.ids[row])
 	}
 	return page, total
+}
+
+// Count returns the number of records of an entity that Extend has added.
+func (ts *Tables) Count(e crm.EntityID) int { return ts.tables[e].liveCount }
+
+// Elements returns each element of a multi-value column with the number of records that contain it.
+func (ts *Tables) Elements(e crm.EntityID, f *crm.Field) map[string]int {
+	t := ts.tables[e]
+	c := t.column(f, "")
+	byCode, out := make([]int, len(c.dict)), map[string]int{}
+	for row, code := range c.codes {
+		byCode[code] += oneIf(t.live[row])
+	}
+	for code, n := range byCode {
+		if n == 0 { // its records are hidden or have changed
+			continue
+		}
+		for _, element := range c.dict[code].Set() {
+			out[element] += n
+		}
+	}
+	return out
 }
 
 // A rowOrder compares the rows of a table by their sort keys.
