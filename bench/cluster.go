@@ -271,6 +271,20 @@ func (c *cluster) createTerritories(ctx context.Context) error {
 	return nil
 }
 
+// bootstrapBranch is like startBranch for a site with many records, which can take longer than startTimeout.
+func (c *cluster) bootstrapBranch(ctx context.Context, records int) (*member, error) {
+	m, err := c.join(ctx, siteName, auth.RoleReplica, siteName, c.env(nil))
+	if err != nil {
+		return nil, err
+	}
+	limited, cancel := context.WithTimeout(ctx, startTimeout+time.Duration(records)*time.Millisecond)
+	defer cancel()
+	if err := awaitStatus(limited, m.Replica(), func(replica.Status) bool { return m.API().Ready() == nil }); err != nil {
+		return nil, fmt.Errorf("bootstrap: %w; %s", err, m.Replica().Status().LastError)
+	}
+	return m, nil
+}
+
 // startBranch joins a replica at the site and waits until it is ready.
 func (c *cluster) startBranch(ctx context.Context, site string, h *simnet.Host) (*replica.Replica, error) {
 	m, err := c.join(ctx, site, auth.RoleReplica, site, c.env(h))

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -137,17 +135,11 @@ func (b *bench) startSizedBranch(ctx context.Context, c *cluster, records int) (
 	}
 	b.note("one master committed %s in %s", s.name, formatDuration(time.Since(began)))
 	began = time.Now()
-	m, err := c.join(ctx, siteName, auth.RoleReplica, siteName, c.env(nil))
+	m, err := c.bootstrapBranch(ctx, records)
 	if err != nil {
 		return nil, err
 	}
 	s.branch = m.Replica()
-	// A large bootstrap can take longer than startTimeout.
-	limited, cancel := context.WithTimeout(ctx, startTimeout+time.Duration(records)*time.Millisecond)
-	defer cancel()
-	if err := awaitStatus(limited, s.branch, func(replica.Status) bool { return m.API().Ready() == nil }); err != nil {
-		return nil, fmt.Errorf("bootstrap: %w; %s", err, s.branch.Status().LastError)
-	}
 	s.bootstrap = time.Since(began)
 	if err := c.members[0].stop(); err != nil {
 		return nil, err

@@ -212,9 +212,6 @@ func (c *listComparison) measureAfterEdits(ctx context.Context) error {
 	return err
 }
 
-// warmUpTurns is the number of turns that fill caches and are left out of the median of a repeated request.
-const warmUpTurns = 3
-
 // time sends a request to the engines in turn, for the duration of one round but at least once for each round, and
 // then compares their answers. prepare, if not nil, is called with an engine's name before its turn, and is not timed.
 func (c *listComparison) time(ctx context.Context, r listRequest, prepare func(context.Context, string) error) (t listTiming, err error) {
@@ -228,7 +225,7 @@ func (c *listComparison) time(ctx context.Context, r listRequest, prepare func(c
 		{ours, func(ctx context.Context, _ int) error { return c.node.fetch(ctx, r.path) }},
 	}
 	times := map[string][]time.Duration{}
-	warmUp := warmUpTurns
+	warmUp := 1 // turns that are left out of the median
 	if prepare != nil {
 		warmUp = 0
 	}
@@ -248,6 +245,11 @@ func (c *listComparison) time(ctx context.Context, r listRequest, prepare func(c
 				return t, fmt.Errorf("%s: %s: %w", r.label, eng.name, err)
 			}
 			times[eng.name] = append(times[eng.name], time.Since(start))
+		}
+		if turn < warmUp {
+			if err := c.node.warmUp(ctx, r.path); err != nil {
+				return t, err
+			}
 		}
 	}
 	t = listTiming{r.label, median(times[ours][warmUp:]), median(times[postgres][warmUp:]), times[ours][0], times[postgres][0]}

@@ -50,13 +50,13 @@ func (n *listNode) start(ctx context.Context) error {
 			return err
 		}
 	}
-	if _, err := fill(ctx, head.Master(), n.data.items); err != nil {
+	records, err := fill(ctx, head.Master(), n.data.items)
+	if err != nil {
 		return err
 	}
-	if _, err := n.startBranch(ctx, siteName, nil); err != nil {
+	if n.branch, err = n.bootstrapBranch(ctx, records); err != nil {
 		return err
 	}
-	n.branch = n.members[1]
 	if admin, err = n.branch.client(); err != nil {
 		return err
 	}
@@ -79,6 +79,17 @@ func (n *listNode) restart(ctx context.Context) error {
 	}
 	n.seller.BaseURL = "http://" + n.branch.HTTPAddr()
 	return n.fetch(ctx, "/readyz")
+}
+
+// warmUp waits for the columns that a request has asked for, and repeats the request to fill their caches.
+func (n *listNode) warmUp(ctx context.Context, path string) error {
+	err := poll(ctx, func() error {
+		if len(n.branch.App().Columns().Deferred()) > 0 {
+			return errors.New("the columns are still loading")
+		}
+		return nil
+	})
+	return errors.Join(err, n.fetch(ctx, path))
 }
 
 // setEmployees edits an account at the branch.
