@@ -320,9 +320,10 @@ func TestQuotas(t *testing.T) {
 	o.reads.ReserveN(time.Now(), requestBurst)
 	o.reads.ReserveN(time.Now(), requestBurst)
 	wantCode(t, getAccount(t, c, account), api.CodeRateLimited)
+	wantCode(t, c.Do(ctx, "POST", "/api/v1/mutations/preview", struct{}{}, nil), api.CodeRateLimited)
 	must(addAccount(t, c)) // edits have their own quota
 	_, metrics := send("GET", h.Client.BaseURL+"/metrics", "", "Authorization", "Bearer "+h.Client.Token)
-	for _, want := range []string{`org_requests_total{org="acme",result="rate_limited"} 1`, `org_usage{org="acme",resource="users"} 3`, "disk_free_bytes"} {
+	for _, want := range []string{`org_requests_total{org="acme",result="rate_limited"} 2`, `org_usage{org="acme",resource="users"} 3`, "disk_free_bytes"} {
 		if !strings.Contains(metrics, want) {
 			t.Errorf("the metrics lack %s", want)
 		}

@@ -66,8 +66,8 @@ type status struct {
 type org struct {
 	host      *Host
 	name, dir string
-	reads     *rate.Limiter // of GET and HEAD requests
-	writes    *rate.Limiter // of all other requests
+	reads     *rate.Limiter // see limiterFor
+	writes    *rate.Limiter
 	refusals  *rate.Limiter
 	forwarded *semaphore.Weighted // connections to the server that it has moved to
 

@@ -68,7 +68,7 @@ func (h *Host) serveOrg(w http.ResponseWriter, r *http.Request, name string) err
 	if err != nil {
 		return err
 	}
-	if err := o.awaitTurn(r.Context(), r.Method); err != nil {
+	if err := o.awaitTurn(r.Context(), o.limiterFor(r)); err != nil {
 		h.metrics.requests.WithLabelValues(name, "rate_limited").Inc()
 		return err
 	}
@@ -93,13 +93,21 @@ func (h *Host) serveOrg(w http.ResponseWriter, r *http.Request, name string) err
 	return err
 }
 
+// limiterFor returns the quota that a request uses. Only an open organization has routes, so the method decides for
+// the request that opens it.
+func (o *org) limiterFor(r *http.Request) *rate.Limiter {
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+		return o.reads
+	}
+	if in := o.status().running; in != nil && in.node.HTTP().ServesReads(r) {
+		return o.reads
+	}
+	return o.writes
+}
+
 // awaitTurn delays a request that exceeds the rate. It also delays a refusal, because a client that retries at once
 // would use as much processor time as one that is served. Refusals are evenly spaced, so that retries do not arrive in bursts.
-func (o *org) awaitTurn(ctx context.Context, method string) error {
-	limiter := o.writes
-	if method == http.MethodGet || method == http.MethodHead {
-		limiter = o.reads
-	}
+func (o *org) awaitTurn(ctx context.Context, limiter *rate.Limiter) error {
 	if limiter.Allow() || waitAtMost(ctx, limiter, maxRateDelay) {
 		return nil
 	}

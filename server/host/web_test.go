@@ -19,7 +19,7 @@ func TestAwaitTurn_SpacesRefusals(t *testing.T) {
 		var clients sync.WaitGroup
 		for i := range delays {
 			clients.Go(func() {
-				wantCode(t, o.awaitTurn(t.Context(), "GET"), api.CodeRateLimited)
+				wantCode(t, o.awaitTurn(t.Context(), o.reads), api.CodeRateLimited)
 				delays[i] = time.Since(start).Round(time.Millisecond)
 			})
 		}

@@ -83,6 +83,12 @@ func (x *exchange) isEdit() bool {
 	return !x.route.onlyReads()
 }
 
+// ServesReads reports whether the route of a request is used for reading. It does not examine the caller or the body.
+func (s *Server) ServesReads(r *http.Request) bool {
+	_, pattern := s.mux.Handler(r)
+	return s.servesReads[pattern]
+}
+
 // onlyReads reports whether the route changes nothing. Previews and some searches are POST requests.
 func (r *route) onlyReads() bool {
 	return r.method == http.MethodGet || r.audit == app.AuditRead || r.audit == app.AuditExport

@@ -43,6 +43,7 @@ type Server struct {
 	log         *slog.Logger
 	now         func() time.Time
 	mux         *http.ServeMux
+	servesReads map[string]bool // by pattern of mux
 	originCheck *http.CrossOriginProtection
 	metrics     *metrics
 	limiter     *rateLimiter
@@ -72,6 +73,7 @@ func New(cfg Config) (*Server, error) {
 		log:             env.Logger,
 		now:             cfg.App.Now,
 		mux:             http.NewServeMux(),
+		servesReads:     map[string]bool{},
 		originCheck:     http.NewCrossOriginProtection(),
 		requestIDPrefix: newRequestIDPrefix(env.Rand),
 		streams:         newStreamPacer(),
@@ -94,7 +96,9 @@ func New(cfg Config) (*Server, error) {
 			return nil, fmt.Errorf("httpapi: %s %s lacks a permission or an audit policy", r.method, r.path)
 		}
 		r.limits = s.concurrency.forRoute(&r)
-		s.mux.Handle(r.method+" "+r.prefix+r.path, s.withMiddleware(&r))
+		pattern := r.method + " " + r.prefix + r.path
+		s.mux.Handle(pattern, s.withMiddleware(&r))
+		s.servesReads[pattern] = r.onlyReads() || r.isEdit != nil
 	}
 	if cfg.Tunnels != nil { // not a route: the sync listener authenticates and limits its connections, also during a drain
 		s.mux.Handle("GET "+tunnel.Path, cfg.Tunnels)
