@@ -139,6 +139,8 @@ type WriteResult struct {
 	Warnings []Warning         `json:"warnings,omitempty"` // warnings about values in the edit that the author should consider removing
 	Record   json.RawMessage   `json:"record,omitempty"`   // for a single-record edit: the record's current state at this node; null if deleted
 	Records  []json.RawMessage `json:"records,omitempty"`  // for a mutation: the current state of each of its records, in order
+
+	Withheld crm.Code `json:"withheld,omitempty" doc:"Set if the records have no fields because of the read quota: the code with which a read would fail"`
 }
 
 // A TransferLeaderRequest transfers Raft leadership.

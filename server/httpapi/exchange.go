@@ -117,6 +117,10 @@ func (p *responseBuffer) release() {
 
 // sendResult writes the result of a use case as the response.
 func (x *exchange) sendResult(result any) error {
+	result, err := x.call.WithinQuota(result)
+	if err != nil {
+		return err
+	}
 	status, h := x.route.defaultStatus(), x.Header()
 	var body []byte
 	switch v := result.(type) {
@@ -149,7 +153,6 @@ func (x *exchange) sendResult(result any) error {
 		}
 	}
 	if body == nil {
-		var err error
 		if body, err = json.Marshal(result); err != nil {
 			return err
 		}

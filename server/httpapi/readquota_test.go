@@ -60,10 +60,24 @@ func TestReadQuota(t *testing.T) {
 	if response := getAsSales("/api/v1/search?q=customer", 429, "contact an administrator"); strings.Contains(response, "Customer") {
 		t.Errorf("the response contains records: %s", response)
 	}
-	refusal := m.do(t, "sales@example.com", "POST", "/api/v1/account", `{"name":"Globex","territory":"lis"}`, 429)
-	saved := m.do(t, "system", "GET", "/api/v1/account?limit=1&sort=-name", "", 200)
-	if !strings.Contains(refusal, "the edit was saved") || !strings.Contains(saved, "Globex") {
-		t.Errorf("an edit by a blocked user returned %s and saved %s", refusal, saved)
+	saveAsSales := func(method, path, body string, status int) (record api.Record) {
+		t.Helper()
+		var result api.WriteResult
+		response := m.do(t, "sales@example.com", method, path, body, status)
+		must(t, json.Unmarshal([]byte(response), &result))
+		must(t, json.Unmarshal(append(result.Records, result.Record)[0], &record))
+		if result.Withheld != app.CodeReadQuotaExceeded || len(record.Fields) > 0 || strings.Contains(response, "Globex") {
+			t.Errorf("%s %s by a blocked user returned %s", method, path, response)
+		}
+		return record
+	}
+	id := saveAsSales("POST", "/api/v1/account", `{"name":"Globex","territory":"lis"}`, 201).ID
+	saveAsSales("PATCH", "/api/v1/account/"+id, `{"rating":"hot"}`, 200)
+	mutation := `{"ops":[{"op":"patch","entity":"account","record":"` + id + `","fields":{"description":"Saved"}}]}`
+	m.do(t, "sales@example.com", "POST", "/api/v1/mutations/preview", mutation, 429)
+	saveAsSales("POST", "/api/v1/mutations", mutation, 200)
+	if saved := m.do(t, "system", "GET", "/api/v1/account/"+id, "", 200); !strings.Contains(saved, "Saved") {
+		t.Errorf("the edits of a blocked user saved %s", saved)
 	}
 	m.flushAlerts(t)
 	alerts := m.do(t, "auditor@example.com", "GET", "/api/v1/reviews?kind=alert", "", 200)

@@ -48,8 +48,11 @@ export async function createOrUpdate(entity: Entity, id: string, fields: Fields)
   }
 }
 
-export const updateRecord = (entity: string, id: string, etag: string, fields: Fields) =>
-  api.patch("/{entity}/{id}", { path: { entity, id }, body: fields, header: ifMatch(etag) });
+export async function updateRecord(entity: string, id: string, etag: string, fields: Fields) {
+  const written = await api.patch("/{entity}/{id}", { path: { entity, id }, body: fields, header: ifMatch(etag) });
+  if (written.withheld) delete written.record; // it has no fields, so it must not replace the record on the screen
+  return written;
+}
 
 export const removeRecord = (entity: string, id: string, etag: string) =>
   api.delete("/{entity}/{id}", { path: { entity, id }, header: ifMatch(etag) });
