@@ -11,6 +11,8 @@ const (
 	// columnRowsPerRecordRead is the number of rows of columns that can be filtered and sorted in the time it takes to
 	// read one record through an index.
 	columnRowsPerRecordRead = 400
+	// scannedPerRecordRead is the number of records that a scan in ID order tests in that time.
+	scannedPerRecordRead = 4
 	// spareMatches is the number of matches by which a scan may fall behind lister.readsPerMatch, by chance.
 	spareMatches = 4
 )
@@ -32,14 +34,8 @@ func (l *lister) collect(p plan) error {
 	if records <= maxReads {
 		return l.collectByPlan(p)
 	}
-	if p.ordered && l.q.Offset+l.pageSize < maxReads {
-		attempt := *l
-		attempt.readsPerMatch = maxReads / (l.q.Offset + l.pageSize)
-		if err := attempt.collectInOrder(p); !errors.Is(err, errTooFewMatches) {
-			*l = attempt
-			return err
-		}
-		l.scanned = attempt.scanned
+	if done, err := l.tryInOrder(p, maxReads); done {
+		return err
 	}
 	if p.selective && l.selectsAtMost(p, maxReads) {
 		return l.collectByPlan(p)
@@ -53,12 +49,38 @@ func (l *lister) collect(p plan) error {
 	return r.readable().answer(columnQuery{
 		needs:        needs,
 		waitsForLoad: l.q.Offset > MaxOffset,
-		fromRecords:  func() error { return l.collectByPlan(p) },
+		fromRecords:  func() error { return l.collectWithoutColumns(p, records) },
 		fromColumns: func(s *columnSet) error {
 			l.scanned += records / columnRowsPerRecordRead
 			return l.collectFromColumns(s, def, needs)
 		},
 	})
+}
+
+// tryInOrder follows an ordered plan for as long as it is likely to fill the page within maxReads records.
+func (l *lister) tryInOrder(p plan, maxReads int) (done bool, err error) {
+	if !p.ordered || l.q.Offset+l.pageSize >= maxReads {
+		return false, nil
+	}
+	attempt := *l
+	attempt.readsPerMatch = maxReads / (l.q.Offset + l.pageSize)
+	if err := attempt.collectInOrder(p); !errors.Is(err, errTooFewMatches) {
+		*l = attempt
+		return true, err
+	}
+	l.scanned = attempt.scanned
+	return false, nil
+}
+
+// collectWithoutColumns follows the plan, unless reading its whole index in order would cost more than a scan.
+func (l *lister) collectWithoutColumns(p plan, records int) error {
+	if p.index == nil || p.selective || l.q.Offset > MaxOffset {
+		return l.collectByPlan(p)
+	}
+	if done, err := l.tryInOrder(p, records/scannedPerRecordRead); done {
+		return err
+	}
+	return l.collectAndSort(plan{})
 }
 
 // currentNeeds returns needs with the definitions of schema, or false if it lacks one. An export keeps its query across
