@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -71,12 +72,16 @@ func (b *bench) measureUserLists(ctx context.Context) (err error) {
 }
 
 func (c *listComparison) load(ctx context.Context) error {
+	defer debug.FreeOSMemory()
+	defer debug.SetGCPercent(debug.SetGCPercent(300)) // the load is not measured
 	began := time.Now()
 	c.node.data.data = makeListData(c.accounts)
 	if err := errors.Join(c.node.start(ctx), c.db.start(ctx, loopback, 1)); err != nil {
 		return err
 	}
-	if err := c.node.data.loadInto(ctx, c.db); err != nil {
+	copied := make(chan error)
+	go func() { copied <- c.node.data.loadInto(ctx, c.db) }()
+	if err := errors.Join(c.node.load(ctx), <-copied); err != nil {
 		return err
 	}
 	for range pendingListEdits {

@@ -25,7 +25,7 @@ type listNode struct {
 	seller client.Client // has the built-in sales role
 }
 
-// start loads the data set through the master, and syncs the branch.
+// start starts the master, and sets up the schema and the exchange rates.
 func (n *listNode) start(ctx context.Context) error {
 	if err := n.startMasters(ctx, 1, localHost); err != nil {
 		return err
@@ -50,6 +50,12 @@ func (n *listNode) start(ctx context.Context) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// load loads the data set through the master, syncs the branch and stops the master.
+func (n *listNode) load(ctx context.Context) error {
+	head := n.members[0]
 	records, err := fill(ctx, head.Master(), n.data.items)
 	if err != nil {
 		return err
@@ -57,7 +63,8 @@ func (n *listNode) start(ctx context.Context) error {
 	if n.branch, err = n.bootstrapBranch(ctx, records); err != nil {
 		return err
 	}
-	if admin, err = n.branch.client(); err != nil {
+	admin, err := n.branch.client()
+	if err != nil {
 		return err
 	}
 	var token api.UserToken
