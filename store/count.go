@@ -55,7 +55,7 @@ func (r *Reader) Elements(e *crm.Entity, f *crm.Field) (map[string]int, error) {
 
 func (r *Reader) scanElements(e *crm.Entity, f *crm.Field) (map[string]int, error) {
 	out := map[string]int{}
-	l := lister{r: r}
+	l := lister{r: r, raw: new(crm.Raw)}
 	for m := r.mergeRecords(e.ID, false, nil); m.next(); {
 		body, err := m.body()
 		if err != nil {

@@ -42,7 +42,9 @@ func (r *Reader) ListFunc(q query.List, visit func(*crm.Record) error) (Page, er
 	if err != nil {
 		return Page{}, err
 	}
-	l := lister{r: r, q: q, order: o, from: from, pageSize: q.PageSize()}
+	raw := rawPool.Get().(*crm.Raw)
+	defer rawPool.Put(raw)
+	l := lister{r: r, q: q, order: o, from: from, pageSize: q.PageSize(), raw: raw, peek: raw.Peek}
 	l.evaluator = r.evaluatorFor(q.Where)
 	p := l.choosePlan()
 	l.filter = q.Where.Residual(p.fixedFields)
@@ -282,10 +284,6 @@ func (l *lister) decode(h *hit, fields []crm.FieldID) (*crm.Record, error) {
 
 // loadRaw loads the hit into l.raw.
 func (l *lister) loadRaw(h *hit) error {
-	if l.raw == nil {
-		l.raw = new(crm.Raw)
-		l.peek = l.raw.Peek
-	}
 	if h.bodyCopy != "" {
 		return l.wrapCorrupt(h, l.raw.ResetString(h.key.ID, h.bodyCopy))
 	}
