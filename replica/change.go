@@ -63,7 +63,7 @@ func (c *change) finish() error {
 	var err error
 	if c.state.position().isSwitching() {
 		err = c.switchTimeline()
-	} else if err = c.files.base.Update(c.apply); err == nil {
+	} else if err = c.updateBase(); err == nil {
 		err = c.syncJournal()
 	}
 	if err != nil {
@@ -74,6 +74,18 @@ func (c *change) finish() error {
 	}
 	c.traceApplied(start)
 	return errors.Join(err, c.publish())
+}
+
+// maxLoggedItems is the size of the largest change that goes through the write-ahead log. That is about 6 MB of log.
+const maxLoggedItems = 5000
+
+// updateBase applies the change in one transaction, which bypasses the write-ahead log if it may write many rows.
+func (c *change) updateBase() error {
+	changesSchema := slices.ContainsFunc(c.items, func(it syncproto.Item) bool { return isMetadata(it.Entity) })
+	if changesSchema || len(c.items) > maxLoggedItems || c.state.position().hasStaged() {
+		return c.files.base.UpdateDirect(c.apply)
+	}
+	return c.files.base.Update(c.apply)
 }
 
 // apply writes the change to the base in tx.

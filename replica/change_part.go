@@ -11,7 +11,7 @@ import (
 
 // writePart stages one part of a catch-up, so that readers see the old revision until the catch-up is complete.
 func (c *change) writePart() error {
-	if err := c.files.base.Update(c.stagePart); err != nil {
+	if err := c.files.base.UpdateDirect(c.stagePart); err != nil {
 		return fmt.Errorf("store items up to revision %d: %w", c.batch.Upto.Rev, err)
 	}
 	c.cfg.Metrics.batchSize.WithLabelValues("base").Observe(float64(len(c.items)))
@@ -85,7 +85,7 @@ func (c *change) load() error {
 	if c.batch.From > 0 || !c.state.position().hasStaged() {
 		return nil
 	}
-	err := c.files.base.Update(func(tx *store.Tx) error {
+	err := c.files.base.UpdateDirect(func(tx *store.Tx) error {
 		c.tx = tx
 		return c.putStaged(store.DefinesSchema)
 	})

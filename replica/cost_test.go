@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -228,4 +229,25 @@ func TestCost_OfARebaseIsLinear(t *testing.T) {
 			x.wantSameAsFullRebase(t)
 		})
 	}
+}
+
+func TestCost_OfAFeedBatch(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m, synced := newScriptedMaster(t), make(chan string, 1000)
+		b := start(t, m, t.TempDir(), func(c *Config) {
+			c.Store.Disk = &store.Disk{Sync: func(path string) error { synced <- path; return nil }}
+		})
+		for i := range 5 {
+			m.edit(account(fmt.Sprint("account ", i), text(accTerritory, "north")))
+			synctest.Wait()
+			syncs := map[string]int{}
+			for len(synced) > 0 {
+				syncs[<-synced]++
+			}
+			if path := b.files.base.Path(); i > 0 { // the first batch starts the log
+				b.want([]int{syncs[path], syncs[store.LogPaths(path)[0]]}, []int{0, 1})
+			}
+		}
+		b.wantSameAs(m)
+	})
 }

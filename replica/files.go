@@ -112,7 +112,7 @@ func (f *files) updateBoth(updateBase func(*store.Tx) error, updateJournal func(
 			f.barrier.beginMu.Unlock()
 		}
 	}()
-	return f.base.Update(func(tx *store.Tx) error {
+	return f.base.UpdateDirect(func(tx *store.Tx) error {
 		if err := updateBase(tx); err != nil {
 			return err
 		}

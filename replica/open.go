@@ -50,6 +50,7 @@ func (r *Replica) openFiles() (err error) {
 		return err
 	}
 	o := r.repairer.storeOptions("base")
+	o.WriteAheadLog = true
 	path := filepath.Join(r.cfg.Dir, "base.db")
 	r.files.base, err = store.Open(path, o)
 	if crm.CodeOf(err) != crm.CodeCorrupt {

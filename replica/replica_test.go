@@ -427,7 +427,7 @@ func TestCommit_LateRequestJoinsGroup(t *testing.T) {
 			late := make(chan error)
 			sendLate := func(*store.JournalTx) (err error) {
 				if baseChanges {
-					err = b.files.base.Update(func(*store.Tx) error { return nil })
+					err = b.files.base.Update(func(tx *store.Tx) error { return tx.SetMeta("test", []byte{1}) })
 				}
 				go func() {
 					_, err := b.Commit(t.Context(), request("late"))

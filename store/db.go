@@ -62,6 +62,25 @@ func (db *DB) Update(fn func(*Tx) error) error {
 	if err != nil {
 		return err
 	}
+	return tx.runAndCommit(fn)
+}
+
+// UpdateDirect is like Update, but bypasses the write-ahead log; see [kv.File.BeginDirect]. Use it for many thousands
+// of records, or if fn waits for goroutines that may be beginning a transaction on this file: a checkpoint that grows
+// the file would block those until fn has returned.
+func (db *DB) UpdateDirect(fn func(*Tx) error) error {
+	t, err := db.kv.BeginDirect()
+	if err != nil {
+		return err
+	}
+	tx, err := db.newTx(transaction{f: db.file, kv: t})
+	if err != nil {
+		return err
+	}
+	return tx.runAndCommit(fn)
+}
+
+func (tx *Tx) runAndCommit(fn func(*Tx) error) error {
 	defer tx.Rollback()
 	return tx.kv.RecoverCorruption(func() error {
 		if err := fn(tx); err != nil || tx.kv.Done() {

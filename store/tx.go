@@ -185,7 +185,7 @@ func (tx *Tx) SkipNumbers(e crm.EntityID, n int64) error {
 // Size returns the size of the file as the transaction sees it, in bytes.
 func (tx *Tx) Size() int64 { return tx.kv.Size() }
 
-// CommitNumber returns a number that changes with every commit. It restarts when the file is compacted or
+// CommitNumber returns a number that changes with every commit. It may restart when the file is compacted or
 // replaced.
 func (tx *Tx) CommitNumber() int { return tx.kv.ID() }
 

@@ -125,8 +125,8 @@ func checkReplicaFiles(ctx context.Context, id datadir.Identity, base, journal, 
 		return nil, err
 	}
 	defer j.Close()
-	segments := store.LogPaths(journal) // only a crash leaves them
-	for _, path := range slices.DeleteFunc(append(segments[:], base, journal), datadir.Missing) {
+	baseLog, journalLog := store.LogPaths(base), store.LogPaths(journal) // only a crash leaves them
+	for _, path := range slices.DeleteFunc(slices.Concat(baseLog[:], journalLog[:], []string{base, journal}), datadir.Missing) {
 		if err := copyFile(path, filepath.Join(workDir, filepath.Base(path))); err != nil {
 			return nil, fmt.Errorf("check: copy %s: %w", path, err)
 		}

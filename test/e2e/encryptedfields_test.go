@@ -303,7 +303,7 @@ func (w *piiWorkload) checkNoLeaks(dir string) {
 	must(w.t, err)
 	fileKinds := []string{
 		"m1/master.db", "m2/master.db", "m3/master.db", "m1/raft/*", "m3/raft/*",
-		"r-lisbon/base.db", "r-lisbon/journal.db*", "r-lisbon/audit/*", "backup.db",
+		"r-lisbon/base.db*", "r-lisbon/journal.db*", "r-lisbon/audit/*", "backup.db",
 	}
 	for _, kind := range fileKinds {
 		foundTexts := map[string]bool{}

@@ -56,6 +56,10 @@ type RepairRequest struct {
 // flip flips one bit of a record in a replica's base file.
 func (sim *simulation) flip(words []string) error {
 	return sim.injectCorruption(words, Corruption{}, func(b *branchNode, r *crm.Record) error {
+		_, base := b.rep.Files()
+		if err := base.Checkpoint(); err != nil { // a running node does not read its write-ahead log
+			return err
+		}
 		file, err := os.ReadFile(b.path("base.db"))
 		if err != nil {
 			return err

@@ -85,6 +85,9 @@ func (d *disk) before(op store.DiskOp, path string) error {
 	if point == nil || point.triggered || point.file != "" && point.file != filepath.Base(path) {
 		return nil
 	}
+	if op == store.DiskCheckpoint && point.mode == dieAfter && point.file == "base.db" {
+		return nil // such a crash point is meant to separate a commit of the base from that of the journal
+	}
 	if point.skip > 0 {
 		point.skip--
 		return nil

@@ -23,6 +23,11 @@ type logPosition struct {
 
 var logPositionKey = []byte("log")
 
+func putLogPosition(tx *bolt.Tx, pos logPosition) error {
+	body := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, pos.salt), uint64(pos.commit))
+	return tx.Bucket([]byte(FormatBucket)).Put(logPositionKey, checksum.Add(logPositionKey, body))
+}
+
 func (f *File) readLogPosition() (pos logPosition, err error) {
 	err = f.RecoverCorruption(func() error {
 		return f.bolt.View(func(tx *bolt.Tx) error {
@@ -249,8 +254,7 @@ func (w *checkpointWriter) write(b buffer, pos logPosition) error {
 		}
 		batch = batch[:0]
 	}
-	position := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, pos.salt), uint64(pos.commit))
-	if err := w.tx.Bucket([]byte(FormatBucket)).Put(logPositionKey, checksum.Add(logPositionKey, position)); err != nil {
+	if err := putLogPosition(w.tx, pos); err != nil {
 		return err
 	}
 	return w.commit()

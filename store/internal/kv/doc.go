@@ -5,7 +5,8 @@
 // following to bbolt:
 //
 //   - An optional write-ahead log, with which a commit is one append and one sync (wal.go). Transactions read the
-//     logged writes from memory (buffer.go) until a checkpoint moves them to bbolt (checkpoint.go, pace.go).
+//     logged writes from memory (buffer.go) until a checkpoint moves them to bbolt (checkpoint.go, pace.go). A large commit
+//     can bypass the log (direct.go).
 //   - Packed buckets, which store many small rows in each value (packed.go).
 //   - Recovery from a failed sync (sync_failure.go), and errors instead of panics on corrupt pages (corruption.go).
 //   - Copying, replacing and compacting an open file (copy.go, swap.go), and erasing its free pages (wipe.go).

@@ -7,6 +7,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
 
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store/boltfile"
 )
 
@@ -45,7 +46,7 @@ func (f *File) Replace(newPath string) error {
 		if err := f.ensureWritable("replace"); err != nil {
 			return err
 		}
-		if err := f.stopLog(); err != nil {
+		if err := f.stopLog(); err != nil && crm.CodeOf(err) != crm.CodeCorrupt { // a corrupt file must be replaceable
 			return err
 		}
 		return f.swapFile(newPath)
@@ -53,7 +54,7 @@ func (f *File) Replace(newPath string) error {
 }
 
 // swapFile replaces the open file with the one at newPath, which must be verified and synced. The caller
-// must hold f.writerMu, and neither file may have a write-ahead log.
+// must hold f.writerMu, and have called stopLog. The new file must have no write-ahead log.
 func (f *File) swapFile(newPath string) error {
 	f.swapMu.Lock()
 	defer f.swapMu.Unlock()
@@ -65,6 +66,9 @@ func (f *File) swapFile(newPath string) error {
 	}
 	f.bolt = nil
 	renameErr := f.renameIntoPlace(newPath)
+	if renamed := renameErr == nil || crm.CodeOf(renameErr) == crm.CodeUnsynced; renamed && f.wal != nil {
+		f.wal.discard()
+	}
 	if f.opts.OnSwap != nil {
 		f.opts.OnSwap()
 	}

@@ -15,10 +15,10 @@ var ErrNotWritable = berrors.ErrTxNotWritable
 // A Tx is a transaction. It sees a snapshot from its start and its own writes, and belongs to one goroutine.
 type Tx struct {
 	f            *File
-	bolt         *bolt.Tx // read-only in a file with a write-ahead log
+	bolt         *bolt.Tx // read-only if there is a snapshot
 	writable     bool
 	id           int       // number of the last commit that the transaction sees or, if it is writable, of its own
-	snapshot     *snapshot // the buffers on top of bolt; nil in a file without a write-ahead log
+	snapshot     *snapshot // the buffers on top of bolt; nil without a write-ahead log, and after BeginDirect
 	draft        *draft    // the writes of a writable transaction that has a snapshot
 	logErr       error     // why draft cannot be committed
 	topBuckets   []*Table  // the few top-level buckets opened so far
@@ -32,7 +32,9 @@ type Tx struct {
 
 // Begin starts a transaction, which the caller must end with Commit or Rollback. A writable transaction waits for
 // the previous one to end.
-func (f *File) Begin(writable bool) (*Tx, error) {
+func (f *File) Begin(writable bool) (*Tx, error) { return f.begin(writable, false) }
+
+func (f *File) begin(writable, direct bool) (*Tx, error) {
 	t := &Tx{f: f, writable: writable, topBuckets: make([]*Table, 0, 4)}
 	opened := false
 	if writable {
@@ -47,12 +49,16 @@ func (f *File) Begin(writable bool) (*Tx, error) {
 		if err := f.ensureWritable("begin"); err != nil {
 			return nil, err
 		}
-		if f.wal != nil && f.bolt != nil && !f.opts.ReadOnly {
+		if direct {
+			if err := f.stopLog(); err != nil {
+				return nil, f.WrapError("begin", err)
+			}
+		} else if f.wal != nil && f.bolt != nil && !f.opts.ReadOnly {
 			t.logErr = f.wal.prepare()
 		}
 	}
 	f.swapMu.RLock()
-	if err := t.open(); err != nil {
+	if err := t.open(direct); err != nil {
 		f.swapMu.RUnlock()
 		return nil, f.WrapError("begin", err)
 	}
@@ -63,7 +69,7 @@ func (f *File) Begin(writable bool) (*Tx, error) {
 }
 
 // open begins the bbolt transaction and finds the buffers that belong to it.
-func (t *Tx) open() (err error) {
+func (t *Tx) open(direct bool) (err error) {
 	w := t.f.wal
 	if w == nil {
 		if t.bolt, err = t.f.beginBolt(t.writable); err == nil {
@@ -73,6 +79,9 @@ func (t *Tx) open() (err error) {
 	}
 	if t.writable && t.f.opts.ReadOnly {
 		return berrors.ErrDatabaseReadOnly
+	}
+	if direct {
+		return w.openDirect(t)
 	}
 	for {
 		t.snapshot = w.current.Load()
@@ -86,7 +95,7 @@ func (t *Tx) open() (err error) {
 			return err
 		}
 	}
-	if t.id = t.snapshot.commit; t.writable {
+	if t.id = t.snapshot.commitAt(t.bolt.ID()); t.writable {
 		t.id, t.draft = t.id+1, newDraft(t.snapshot.active, w.scratch)
 	}
 	return nil
@@ -110,6 +119,9 @@ func (f *File) beginBolt(writable bool) (*bolt.Tx, error) {
 
 func (t *Tx) end() {
 	t.done = true
+	if t.bypassesLog() {
+		t.f.wal.endDirect()
+	}
 	if t.readerCount != nil {
 		t.readerCount.Add(-1)
 	}
@@ -199,6 +211,11 @@ func (t *Tx) commitToLog() (CommitStats, error) {
 // writeAndSync writes and syncs the pages of the transaction.
 func (t *Tx) writeAndSync() error {
 	f, id := t.f, t.bolt.ID()
+	if t.bypassesLog() {
+		if err := putLogPosition(t.bolt, logPosition{commit: t.id}); err != nil {
+			return err
+		}
+	}
 	if err := f.commitBolt(t.bolt); err != nil {
 		if f.commitVisible(id) {
 			return f.markUnsynced(err)

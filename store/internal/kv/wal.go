@@ -42,7 +42,8 @@ type snapshot struct {
 	frozenCommit   int                   // number of the last commit in frozen
 	activeBytes    int64                 // size of the records of active
 	background     *backgroundCheckpoint // the checkpoint of frozen; may be nil
-	epoch          int                   // incremented before any write of the active buffer reaches bbolt
+	directID       int                   // bbolt's ID of the open transaction from BeginDirect, or 0
+	epoch          int                   // incremented before bbolt gets any write that frozen does not have
 }
 
 // LogPaths returns the paths of the write-ahead log of the file at path. They exist from the first commit
@@ -171,6 +172,13 @@ func (w *wal) stop() error {
 		}
 	}
 	return nil
+}
+
+// discard drops the buffers of a file that has been replaced.
+func (w *wal) discard() {
+	s := w.current.Load()
+	w.salt = 0
+	w.current.Store(&snapshot{commit: s.commit, epoch: s.epoch + 1})
 }
 
 func (w *wal) closeSegments() {

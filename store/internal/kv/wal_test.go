@@ -62,7 +62,7 @@ func testMatchesAMap(t *testing.T, tested string) {
 			}
 		}
 		for range 30 {
-			tx, err := f.Begin(true)
+			tx, err := f.begin(true, rapid.IntRange(0, 9).Draw(rt, "direct") == 9)
 			must(err)
 			next := maps.Clone(committed)
 			func() {
