@@ -23,7 +23,7 @@ type Options struct {
 	MaxHistoryBytes int               // bytes of field history that a base file keeps, dropping the oldest first; 0 means DefaultMaxHistoryBytes
 	MaxEvents       int               // events that a base file keeps, dropping the oldest first; 0 means DefaultMaxEvents
 	WriteAheadLog   bool              // commit to a write-ahead log, which suits many small commits; always on for a journal
-	CheckpointBytes int               // size of the write-ahead log at which a checkpoint begins; 0 means 8 MiB
+	CheckpointBytes int               // size of the write-ahead log at which a checkpoint begins; 0 means 16 MiB for a base, 8 MiB for a journal
 	Disk            *Disk             // fault injection hooks for tests; nil in production
 }
 
@@ -63,6 +63,10 @@ type file struct {
 	changes changeLog
 }
 
+// baseCheckpointBytes is twice the default, because a base is much larger than a journal. A checkpoint of scattered keys,
+// such as those of an import, rewrites most pages of their entity regardless of its own size.
+const baseCheckpointBytes = 2 * kv.DefaultCheckpointBytes
+
 func openFile(path string, k fileKind, o Options) (_ *file, err error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -72,6 +76,9 @@ func openFile(path string, k fileKind, o Options) (_ *file, err error) {
 		if k == baseFile {
 			o.InitialMmap = 1 << 30
 		}
+	}
+	if o.CheckpointBytes == 0 && k == baseFile {
+		o.CheckpointBytes = baseCheckpointBytes
 	}
 	f := &file{kind: k, opts: o}
 	f.kv, err = kv.Open(path, k.format(), kv.Options{

@@ -227,6 +227,7 @@ type checkpointWriter struct {
 	tx       *bolt.Tx // nil between transactions
 	id       int      // of tx
 	written  int      // bytes of keys and values in tx
+	merger   blockMerger
 }
 
 func (w *checkpointWriter) write(b buffer, pos logPosition) error {
@@ -275,18 +276,21 @@ func (w *checkpointWriter) writeBatch(path Path, writes []Item) (err error) {
 			return err
 		}
 	}
-	dst.FillPercent = boltfile.SequentialFillPercent // most keys end with a revision, a sequence number or an ID, which all increase
-	if err := writeSorted(dst, w.f.format.isPacked(path.Top), slices.Values(writes)); err != nil {
+	pagesBefore := w.changedPages()
+	if err := w.merger.writeSorted(dst, w.f.format.isPacked(path.Top), slices.Values(writes)); err != nil {
 		return err
 	}
 	size := 0
 	for _, it := range writes {
 		size += len(it.Key) + len(it.Value)
 	}
+	if len(writes) > 0 {
+		dst.FillPercent = fillPercent(size, w.changedPages()-pagesBefore)
+	}
 	if w.written += size; w.pace != nil {
 		w.pace(size)
 	}
-	if stats := w.tx.Stats(); stats.GetNodeCount()+int64(w.written/os.Getpagesize()) < w.maxPages {
+	if w.changedPages()+int64(w.written/os.Getpagesize()) < w.maxPages {
 		return nil
 	}
 	if err := w.commit(); err != nil {
@@ -295,7 +299,25 @@ func (w *checkpointWriter) writeBatch(path Path, writes []Item) (err error) {
 	return w.begin()
 }
 
+// changedPages returns the number of existing pages that the transaction has changed.
+func (w *checkpointWriter) changedPages() int64 {
+	stats := w.tx.Stats()
+	return stats.GetNodeCount()
+}
+
+// fillPercent returns where to split the full pages of a bucket, after size bytes were written to that many pages. Most
+// keys increase, so a page that was split gets no further ones. But names and imported IDs are scattered, and an uneven
+// split would leave one page nearly empty and the other about to be split again.
+func fillPercent(size int, pages int64) float64 {
+	const maxTreeDepth = 5
+	if pages > maxTreeDepth && int64(size) < pages*int64(os.Getpagesize())/2 {
+		return bolt.DefaultFillPercent
+	}
+	return boltfile.SequentialFillPercent
+}
+
 func (w *checkpointWriter) begin() (err error) {
+	w.merger.release()
 	if w.tx, err = w.f.beginBolt(true); err == nil {
 		w.id, w.written = w.tx.ID(), 0
 	}

@@ -126,8 +126,8 @@ func (c *packedCursor) Prev() (k, v []byte) {
 }
 
 // writeSorted applies writes to a bucket. Their keys must be ascending.
-func writeSorted(dst *bolt.Bucket, packed bool, writes iter.Seq[Item]) (err error) {
-	m := blockMerger{dst: dst, cursor: dst.Cursor()}
+func (m *blockMerger) writeSorted(dst *bolt.Bucket, packed bool, writes iter.Seq[Item]) (err error) {
+	m.dst, m.cursor = dst, dst.Cursor()
 	var y Yielder
 	for it := range writes {
 		y.YieldEvery(rowsPerYield)
@@ -156,7 +156,22 @@ type blockMerger struct {
 	oldRows []byte // its rows that are not merged yet
 	rows    []byte // the merged rows that are not written yet
 	lastKey []byte // of rows
+
+	stored []byte // the latest blocks, which bbolt retains until its transaction ends
 }
+
+// store returns a copy of rows that stays valid until release.
+func (m *blockMerger) store(rows []byte) []byte {
+	const maxChunkBytes = 2 << 20 // more than a transaction of a checkpoint writes
+	if len(m.stored)+len(rows) > cap(m.stored) {
+		m.stored = make([]byte, 0, max(len(rows), min(2*cap(m.stored), maxChunkBytes)))
+	}
+	m.stored = append(m.stored, rows...)
+	return m.stored[len(m.stored)-len(rows):]
+}
+
+// release lets the next transaction reuse the memory of the blocks.
+func (m *blockMerger) release() { m.stored = m.stored[:0] }
 
 func (m *blockMerger) write(it Item) error {
 	if m.oldKey != nil && bytes.Compare(it.Key, m.oldKey) > 0 {
@@ -201,7 +216,7 @@ func (m *blockMerger) closeBlock() error {
 		}
 	}
 	blockSize := len(m.rows) / (len(m.rows)/maxBlockBytes + 1)
-	for rows := bytes.Clone(m.rows); len(rows) > 0; {
+	for rows := m.store(m.rows); len(rows) > 0; {
 		last, rest := Item{Key: m.lastKey}, []byte(nil)
 		if len(rows) > blockSize {
 			for rest = rows; len(rows)-len(rest) < blockSize; {

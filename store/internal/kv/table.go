@@ -175,7 +175,7 @@ func (t *Table) Delete(key []byte) error {
 
 // WriteSorted applies writes whose keys are ascending, in a file without a write-ahead log.
 func (t *Table) WriteSorted(writes iter.Seq[Item]) error {
-	return t.writableBolt(func(b *bolt.Bucket) error { return writeSorted(b, t.packed, writes) })
+	return t.writableBolt(func(b *bolt.Bucket) error { return new(blockMerger).writeSorted(b, t.packed, writes) })
 }
 
 func (t *Table) writableBolt(write func(*bolt.Bucket) error) error {
