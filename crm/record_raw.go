@@ -51,6 +51,15 @@ func (r *Raw) ResetString(id RecordID, encoded string) error {
 // IsEncodedTombstone reports whether the encoded record b is a tombstone.
 func IsEncodedTombstone(b []byte) bool { return len(b) > 1 && b[1]&recordDeleted != 0 }
 
+// EncodedEntered returns [Record.Entered] of the encoded record b, or 0 if its header is malformed.
+func EncodedEntered(b []byte) Rev {
+	s := byteScanner{b: b}
+	if entered := new(Raw).readHeader(&s); !s.failed {
+		return entered
+	}
+	return 0
+}
+
 // A byteScanner reads bytes in place. A decoder would need a copy of them as a string.
 type byteScanner struct {
 	b      []byte
@@ -80,18 +89,18 @@ func (s *byteScanner) take(n uint64) []byte {
 }
 
 // readHeader corresponds to [decoder.header].
-func (r *Raw) readHeader(s *byteScanner) {
+func (r *Raw) readHeader(s *byteScanner) (entered Rev) {
 	head := s.take(2)
 	if s.failed || head[0] != recordEncodingVersion || head[1]&^(recordDeleted|recordHasRoot|recordIsRoot) != 0 {
 		s.failed = true
-		return
+		return 0
 	}
 	r.deleted, r.territory = IsEncodedTombstone(head), TerritoryID(s.uvarint())
 	if head[1]&(recordHasRoot|recordIsRoot) == recordHasRoot {
 		s.take(uint64(len(r.id)))
 	}
 	s.uvarint() // Schema
-	s.uvarint() // Entered
+	return Rev(s.uvarint())
 }
 
 // readStamps reads the stamp table, whose first entry is the record's own stamp.

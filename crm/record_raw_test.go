@@ -143,3 +143,13 @@ func BenchmarkRaw(b *testing.B) {
 		raw.Value(30)
 	}
 }
+
+func TestEncodedEntered_MatchesTheRecord(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		r := genRecord().Draw(t, "record")
+		r.Schema, r.Entered = crm.Rev(rapid.Uint64().Draw(t, "schema")), crm.Rev(rapid.Uint64().Draw(t, "entered"))
+		if got := crm.EncodedEntered(crm.AppendRecord(nil, r)); got != r.Entered {
+			t.Fatalf("got %d, want %d", got, r.Entered)
+		}
+	})
+}

@@ -147,8 +147,9 @@ func (p *packer) item(t crm.TerritoryID, entry store.FeedEntry) (it syncproto.It
 		return it, false, nil
 	}
 	it = syncproto.Item{Kind: syncproto.ItemRecord, Entity: entry.Entity, ID: entry.ID}
-	if state.sendInFull && !entry.MovedOut { // a live record is sent as it is stored
-		if it.Body, err = p.tx.EncodedRecord(entry.Entity, entry.ID); it.Body != nil || err != nil {
+	if !entry.MovedOut { // a live record that the replica lacks is sent as it is stored
+		it.Body, err = p.tx.EncodedRecord(entry.Entity, entry.ID)
+		if err != nil || it.Body != nil && (state.sendInFull || crm.EncodedEntered(it.Body) > p.cursor) {
 			return it, err == nil, err
 		}
 	}
