@@ -102,7 +102,17 @@ func absU64(n int64) uint64 {
 
 // appendTextKey appends the folded text and a 0 terminator; folding never yields a 0 byte.
 func appendTextKey(dst []byte, s string) []byte {
-	return append(append(dst, Truncate(FoldText(s), maxKeyText)...), 0)
+	if len(s) > maxKeyText || !isPlainASCII(s) {
+		return append(append(dst, Truncate(FoldText(s), maxKeyText)...), 0)
+	}
+	dst = append(dst, s...)
+	text := dst[len(dst)-len(s):]
+	for i, c := range text {
+		if 'A' <= c && c <= 'Z' {
+			text[i] = c + 'a' - 'A'
+		}
+	}
+	return append(dst, 0)
 }
 
 // AppendTextPrefix appends the key prefix shared by all values of kind k whose folded text begins with the

@@ -72,13 +72,34 @@ type storedRecord struct {
 }
 
 func (tx *Tx) storedRecord(k RecordKey) (storedRecord, error) {
+	if tx.absent[k] {
+		return storedRecord{}, nil
+	}
 	if v := tx.liveValue(k); v != nil {
 		return tx.decode(k, v, false)
 	}
 	if v := tx.get(bucketDead, tx.recordKey(k)); v != nil {
 		return tx.decode(k, v, true)
 	}
+	tx.noteAbsent(k)
 	return storedRecord{}, nil
+}
+
+// maxAbsent limits Tx.absent. It is enough for a mutation of an import.
+const maxAbsent = 1024
+
+// noteAbsent remembers that there is no record k, until it is written. A new record is looked up for its decision, for
+// its event and by Put.
+func (tx *Tx) noteAbsent(k RecordKey) {
+	switch {
+	case !tx.Writable():
+		return
+	case tx.absent == nil:
+		tx.absent = map[RecordKey]bool{}
+	case len(tx.absent) == maxAbsent:
+		clear(tx.absent)
+	}
+	tx.absent[k] = true
 }
 
 // liveValue returns the stored value of a live record, including its checksum, or nil if there is none.
@@ -87,7 +108,7 @@ func (tx *Tx) liveValue(k RecordKey) []byte {
 	if b == nil {
 		return nil
 	}
-	return b.Get(k.ID[:])
+	return b.Get(tx.recordKey(k)[recordKeySize-idSize:]) // a slice of k would move it to the heap
 }
 
 // decode decodes a value from the live or dead bucket.
@@ -237,6 +258,7 @@ func (tx *Tx) MarkMovedOut(k RecordKey, from crm.TerritoryID, rev crm.Rev) error
 // write stores the record and its feed row and adds it to the digest and count. old is the previous
 // record, for which removeFromFeedAndTotals must already have been called.
 func (tx *Tx) write(k RecordKey, r, old *crm.Record) error {
+	delete(tx.absent, k)
 	key := k.bytes()
 	tx.scratch = crm.AppendRecord(append(tx.scratch[:0], make([]byte, checksum.Size)...), r)
 	v := tx.rows.keys.clone(checksum.Fill(key, tx.scratch))
@@ -258,7 +280,7 @@ func (tx *Tx) write(k RecordKey, r, old *crm.Record) error {
 	if err != nil {
 		return err
 	}
-	if err := b.Put(k.ID[:], v); err != nil {
+	if err := b.Put(key[recordKeySize-idSize:], v); err != nil {
 		return tx.f.kv.WrapError("write live", err)
 	}
 	if err := tx.counts.add(k.Entity, 1); err != nil {

@@ -154,3 +154,35 @@ func TestList_SortsBySparseIndex(t *testing.T) {
 		})
 	}
 }
+
+func TestRows_TextKeysDoNotAllocate(t *testing.T) {
+	key, name := make([]byte, 0, 64), crm.TextValue("Acme Trading AZ")
+	if n := testing.AllocsPerRun(10, func() { key = crm.AppendKey(key[:0], name) }); n > 0 {
+		t.Errorf("%v allocations for the key of a name, want 0", n)
+	}
+	if want := crm.AppendKey(nil, crm.TextValue(" ácme trading az")); !slices.Equal(key, want) {
+		t.Errorf("got key %q, want %q", key, want)
+	}
+}
+
+func TestPut_LooksUpANewRecordOnce(t *testing.T) {
+	db := openBaseWithSchema(t)
+	put(t, db, account(1, 16, 2, "First"))
+	update(t, db, func(tx *Tx) error {
+		r := account(2, 16, 3, "Second")
+		for _, wantOpened := range []int{1, 0} {
+			tx.live = nil
+			if got, err := tx.Record(r.Entity, r.ID); got != nil || err != nil || len(tx.live) != wantOpened {
+				t.Errorf("got %v, %v after opening %d buckets, want no record and %d buckets", got, err, len(tx.live), wantOpened)
+			}
+		}
+		if err := tx.Put(r); err != nil {
+			return err
+		}
+		got, err := tx.Record(r.Entity, r.ID)
+		if got == nil {
+			t.Error("the record is absent after Put")
+		}
+		return err
+	})
+}

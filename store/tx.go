@@ -38,6 +38,7 @@ type Tx struct {
 
 	lineage *crm.Lineage // nil if it has not been read
 	live    []liveTable
+	absent  map[RecordKey]bool // see noteAbsent
 	puts    kv.Yielder
 	scratch []byte // scratch space for Put
 }

@@ -16,11 +16,12 @@ func (r *runner) flagDuplicates(rd *store.Reader, items []*item) error {
 	if !slices.Contains(dedupe.Entities, r.mapping.entity.Name) {
 		return nil
 	}
+	rec := &crm.Record{Entity: r.mapping.entity.ID}
 	for _, it := range items {
 		if it.existing != nil || !it.viable() {
 			continue
 		}
-		rec := &crm.Record{Entity: r.mapping.entity.ID, ID: it.draft.id, Cells: make([]crm.Cell, 0, len(it.draft.values))}
+		rec.ID, rec.Cells = it.draft.id, rec.Cells[:0]
 		for f, v := range it.draft.values {
 			if !v.IsNull() {
 				rec.Cells = append(rec.Cells, crm.Cell{Field: f.ID, Value: v})

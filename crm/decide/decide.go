@@ -76,7 +76,7 @@ func newDecider(v crm.View, m *crm.Mutation, env Env) *decider {
 		m:        m,
 		env:      env,
 		stamp:    crm.Stamp{Rev: env.Rev, HLC: env.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor},
-		working:  map[crm.RecordRef]*crm.Record{},
+		working:  make(map[crm.RecordRef]*crm.Record, min(len(m.Ops), maxCached)),
 	}}
 	d.knowledge.workspace = &d.workspace
 	d.reviewList.workspace = &d.workspace

@@ -110,7 +110,9 @@ func (d *decider) create(e *crm.Entity, old *crm.Record, op *crm.Op) error {
 	}
 	r := d.edit(&crm.Record{Entity: e.ID, ID: op.Record, Entered: d.env.Rev})
 	r.Cells = make([]crm.Cell, 0, len(op.Cells)+5) // room for the creation fields, defaults and derived values
-	d.touched = slices.Grow(d.touched, len(e.Fields))
+	if len(d.created) == 0 {
+		d.touched = slices.Grow(d.touched, len(d.m.Ops)*typicalTouchedFields)
+	}
 	d.originals[len(d.originals)-1] = nil
 	d.created = append(d.created, r.Ref())
 	d.reportRetiredEntity(0, e, r, op)

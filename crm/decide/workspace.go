@@ -33,6 +33,9 @@ type touchedField struct {
 	liveTarget crm.RecordID // the link's target, if already known to be live
 }
 
+// typicalTouchedFields is enough touched fields for most new records.
+const typicalTouchedFields = 10
+
 // Schema returns the schema as it was when the decision began.
 func (ws *workspace) Schema() *crm.Schema { return ws.schema }
 

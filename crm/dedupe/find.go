@@ -70,6 +70,9 @@ func find(index Index, r *crm.Record, eligible func(*crm.Record) bool, extra ...
 			}
 		}
 		for _, v := range values {
+			if v.IsNull() {
+				continue
+			}
 			if err := s.compareHaving(index, f, v); err != nil {
 				return nil, err
 			}
@@ -91,9 +94,6 @@ type search struct {
 }
 
 func (s *search) compareHaving(index Index, f *crm.Field, v crm.Value) error {
-	if v.IsNull() {
-		return nil
-	}
 	n := 0
 	for other, err := range index.Having(s.entity, f, v) {
 		if n++; err != nil || n > maxRecordsPerValue {
