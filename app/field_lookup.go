@@ -15,6 +15,7 @@ import (
 // ResolveLookups is a [Validator] that applies [ResolveLookup] to the values that an edit changes. An unchanged value
 // is accepted even if its record is gone, like the site of an old order.
 func ResolveLookups(rd *store.Reader, req *crm.Request, _ time.Time) error {
+	lookups := LookupResolver{Reader: rd}
 	for i, op := range req.Ops {
 		e := rd.Schema().EntityByID(op.Entity)
 		if e == nil || e.System {
@@ -25,7 +26,7 @@ func ResolveLookups(rd *store.Reader, req *crm.Request, _ time.Time) error {
 			if f == nil || f.Lookup == "" {
 				continue
 			}
-			v, err := ResolveLookup(rd, f, c.Value)
+			v, err := lookups.Resolve(f, c.Value)
 			if crm.CodeOf(err) == crm.CodeNotFound {
 				old, readErr := rd.Record(op.Entity, op.Record)
 				if readErr != nil || old != nil && old.Value(f.ID).Equal(c.Value) || setsKey(rd.Schema(), req.Ops, f, c.Value) {
@@ -52,6 +53,37 @@ func setsKey(s *crm.Schema, ops []crm.Op, f *crm.Field, v crm.Value) bool {
 
 // maxListedCodes limits the territory codes in an error.
 const maxListedCodes = 20
+
+// A LookupResolver remembers the keys that it has found, because the rows of an import share a few of them.
+type LookupResolver struct {
+	Reader *store.Reader
+	found  map[lookupText]crm.Value
+}
+
+type lookupText struct {
+	field *crm.Field
+	text  string
+}
+
+// Resolve is like [ResolveLookup].
+func (l *LookupResolver) Resolve(f *crm.Field, v crm.Value) (crm.Value, error) {
+	if v.Kind() != crm.Text {
+		return v, nil
+	}
+	text := lookupText{f, v.Str()}
+	if key, ok := l.found[text]; ok {
+		return key, nil
+	}
+	key, err := ResolveLookup(l.Reader, f, v)
+	if err != nil {
+		return key, err
+	}
+	if l.found == nil {
+		l.found = map[lookupText]crm.Value{}
+	}
+	l.found[text] = key
+	return key, nil
+}
 
 // ResolveLookup returns the key that v stands for in a field with a [crm.Field.Lookup], as its record spells it. For
 // any other field, and with an error, it returns v. The error has crm.CodeNotFound if rd sees no such record.

@@ -144,6 +144,7 @@ func findAll(rd *store.Reader, e *crm.Entity, where *query.Expr, fn func(*crm.Re
 // normalizeLookups spells territory codes and similar keys as the commit would, so that unchanged rows are recognized
 // and an undo can compare the logged values.
 func (r *runner) normalizeLookups(rd *store.Reader, items []*item) error {
+	lookups := app.LookupResolver{Reader: rd}
 	for _, f := range r.mapping.entity.Fields {
 		if f.Lookup == "" {
 			continue
@@ -153,7 +154,7 @@ func (r *runner) normalizeLookups(rd *store.Reader, items []*item) error {
 			if v.IsNull() || v.Equal(it.existing.value(f)) {
 				continue
 			}
-			key, err := app.ResolveLookup(rd, f, v)
+			key, err := lookups.Resolve(f, v)
 			if err != nil && crm.CodeOf(err) != crm.CodeNotFound { // the commit reports an unknown key
 				return err
 			}
