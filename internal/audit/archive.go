@@ -47,6 +47,8 @@ type Archive struct {
 	cfg   ArchiveConfig
 	bytes atomic.Int64 // sum over the nodes
 
+	lastTail atomic.Pointer[copyTail] // only of the latest append, because a tail takes up to a few megabytes
+
 	mu    sync.Mutex // protects the map
 	nodes map[crm.NodeID]*nodeArchive
 }
@@ -238,7 +240,7 @@ func (a *Archive) store(n *nodeArchive, x *excerpt, onFork func(crm.NodeID, int6
 			}
 		}
 		var bytes int64
-		if bytes, err = c.append(x.entries[from:to], x.leaves[from:to]); err == nil {
+		if bytes, err = c.append(&a.lastTail, x.entries[from:to], x.leaves[from:to]); err == nil {
 			added, n.bytes = added+to-from, n.bytes+bytes
 			a.bytes.Add(bytes)
 		}

@@ -355,3 +355,27 @@ func FuzzDecodeExcerpt(f *testing.F) {
 		}
 	})
 }
+
+func TestArchive_AppendsWithoutDecodingAnUnchangedSegment(t *testing.T) {
+	c := newTestCluster(t)
+	l, a := mustOpen(t, c.logConfig(4)), c.newArchive()
+	tails := map[*copyTail]bool{}
+	for range 5 {
+		_, err := a.Add(4, c.write(l, 100))
+		must(t, err)
+		tails[a.lastTail.Load()] = true
+	}
+	if len(tails) != 1 {
+		t.Errorf("5 appends decoded the segment %d times, want 1", len(tails))
+	}
+	c.wantEntries(a.cfg.LogDir, l)
+
+	path := a.lastTail.Load().path
+	segment, err := os.ReadFile(path)
+	must(t, err)
+	segment[len(segment)/2] ^= 1
+	must(t, os.WriteFile(path, segment, 0o600))
+	if _, err := a.Add(4, c.write(l, 1)); crm.CodeOf(err) != crm.CodeCorrupt {
+		t.Errorf("append to a damaged segment: got %v, want code corrupt", err)
+	}
+}

@@ -5,10 +5,13 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"io"
 	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/mod/sumdb/note"
@@ -18,7 +21,7 @@ import (
 )
 
 const (
-	// Each append reads the last segment of a copy again, so a segment ends at this size or weight.
+	// An append may decode the last segment of a copy again, so a segment ends at this size or weight.
 	copySegmentSize   = 512 << 10
 	copySegmentWeight = 64 << 20
 	// statementFile holds the node's signature of the copy's latest tree head, and the node's certificate.
@@ -87,33 +90,74 @@ func (c *Copy) addSegment(t *tree) error {
 	return atomicfile.Write(filepath.Join(c.Dir, segmentName(t.size)), segmentHeader(t), 0o600)
 }
 
-// append adds entries durably, and returns the growth of chargedBytes.
-func (c *Copy) append(entries []Entry, leaves []tlog.Hash) (bytes int64, err error) {
-	at, err := seek(c.Dir, c.Head.Size)
-	if err == nil && at.tree.head() != c.Head {
-		err = corruptError(c.Dir, "the copy has changed")
+// A copyTail is the state for appending to the last segment of a copy. Building it decodes and hashes every entry.
+type copyTail struct {
+	path   string
+	size   int64
+	crc    uint32 // of the first size bytes of the segment
+	weight int
+	tree   tree
+	packer *packer
+}
+
+// tail returns cached, which may be nil, if it describes the copy's last segment as it is on disk. Otherwise it builds one.
+func (c *Copy) tail(cached *copyTail) (*copyTail, error) {
+	if cached != nil && filepath.Dir(cached.path) == c.Dir && cached.tree.head() == c.Head {
+		if crc, err := cached.readCRC(); err == nil && crc == cached.crc {
+			return cached, nil
+		}
 	}
-	if err == nil && (at.bytesRead >= copySegmentSize || at.weight >= copySegmentWeight) {
-		bytes = max(0, copySegmentSize-at.bytesRead)
-		if err = c.addSegment(&at.tree); err == nil {
-			at, err = seek(c.Dir, c.Head.Size)
+	at, err := seek(c.Dir, c.Head.Size)
+	if err != nil {
+		return nil, err
+	}
+	if at.tree.head() != c.Head {
+		return nil, corruptError(c.Dir, "the copy has changed")
+	}
+	t := &copyTail{path: at.path, size: at.bytesRead, weight: at.weight, tree: at.tree, packer: at.toPacker()}
+	t.crc, err = t.readCRC()
+	return t, err
+}
+
+func (t *copyTail) readCRC() (uint32, error) {
+	f, err := os.Open(t.path)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	h := crc32.New(castagnoli)
+	_, err = io.CopyN(h, f, t.size)
+	return h.Sum32(), err
+}
+
+// append adds entries durably, and returns the growth of chargedBytes. It takes the tail from cache, and leaves the new
+// one there if it succeeds.
+func (c *Copy) append(cache *atomic.Pointer[copyTail], entries []Entry, leaves []tlog.Hash) (bytes int64, err error) {
+	t, err := c.tail(cache.Swap(nil))
+	if err == nil && (t.size >= copySegmentSize || t.weight >= copySegmentWeight) {
+		bytes = max(0, copySegmentSize-t.size)
+		if err = c.addSegment(&t.tree); err == nil {
+			t, err = c.tail(nil)
 		}
 	}
 	if err != nil {
 		return 0, err
 	}
-	p, batch := at.toPacker(), make([]byte, batchHeaderSize)
+	batch := make([]byte, batchHeaderSize)
 	for i, h := range leaves {
-		batch = p.append(batch, &entries[i], fingerprintOf(h, at.tree.size))
-		at.tree.add(h, nil)
+		batch = t.packer.append(batch, &entries[i], fingerprintOf(h, t.tree.size))
+		t.tree.add(h, nil)
+		t.weight += entries[i].weight()
 	}
-	if err := os.Truncate(at.path, at.bytesRead); err != nil { // removes the rest of a failed write
+	if err := os.Truncate(t.path, t.size); err != nil { // removes the rest of a failed write
 		return 0, err
 	}
-	f := appendFile{path: at.path, size: at.bytesRead, pending: fillBatchHeader(batch), dirSynced: true}
+	f := appendFile{path: t.path, size: t.size, pending: fillBatchHeader(batch), dirSynced: true}
+	t.size, t.crc = t.size+int64(len(batch)), crc32.Update(t.crc, castagnoli, batch)
 	written, err := f.sync()
 	if err = errors.Join(err, f.close()); err == nil {
-		c.Head = at.tree.head()
+		c.Head = t.tree.head()
+		cache.Store(t)
 	}
 	return bytes + written, err
 }
