@@ -2,6 +2,7 @@ package notifications
 
 import (
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -21,17 +22,20 @@ func Updates(rd *app.Reader, _ app.None) (out api.Items[api.Update], err error) 
 	if f == nil || err != nil {
 		return out, err
 	}
-	changed, err := f.accountRecords()
+	accounts, ids, err := f.accounts()
 	if err != nil {
 		return out, err
 	}
-	events := make([]event, 0, len(changed))
-	for _, rec := range changed {
-		if ev, ok := f.lastChange(rec); ok && ev.at.After(f.since) {
-			events = append(events, ev)
+	latest := &latestChanges{finder: f, oldest: f.since}
+	latest.add(accounts)
+	for _, entity := range accountChildren {
+		for chunk := range slices.Chunk(ids, idsPerQuery) {
+			if err := latest.addChildren(entity, chunk); err != nil {
+				return out, err
+			}
 		}
 	}
-	for _, ev := range newest(events, maxUpdates) {
+	for _, ev := range latest.events {
 		update, err := describe(rd, ev)
 		if err != nil {
 			return out, err
@@ -41,31 +45,54 @@ func Updates(rd *app.Reader, _ app.None) (out api.Items[api.Update], err error) 
 	return out, nil
 }
 
-// accountRecords returns the accounts that the user owns or follows, and their recently changed child records.
-func (f *finder) accountRecords() ([]*crm.Record, error) {
-	out, err := f.list("account", "-updated_at", f.mine())
-	if err != nil {
-		return nil, err
+// accounts returns the accounts that the user owns or follows, and their IDs.
+func (f *finder) accounts() (out []*crm.Record, ids []crm.RecordID, err error) {
+	if out, err = f.list("account", "-updated_at", f.mine()); err != nil {
+		return nil, nil, err
 	}
-	var ids []crm.RecordID
 	for _, account := range out {
 		ids = append(ids, account.ID)
 	}
 	follows, err := f.follows()
-	if err != nil {
-		return nil, err
-	}
 	for _, b := range follows {
 		if b.Entity.Name == "account" && !slices.Contains(ids, b.Record.ID) {
 			out, ids = append(out, b.Record), append(ids, b.Record.ID)
 		}
 	}
-	for _, entity := range accountChildren {
-		children, err := f.linkedTo(entity, field.Account, ids, field.UpdatedAt)
-		if err != nil {
-			return nil, err
+	return out, ids, err
+}
+
+// latestChanges collects the maxUpdates latest changes that others made.
+type latestChanges struct {
+	finder *finder
+	events []event   // newest first
+	oldest time.Time // an earlier change cannot be among them
+}
+
+func (l *latestChanges) add(records []*crm.Record) {
+	for _, rec := range records {
+		if ev, ok := l.finder.lastChange(rec); ok && ev.at.After(l.finder.since) {
+			l.events = append(l.events, ev)
 		}
-		out = append(out, children...)
 	}
-	return out, nil
+	if l.events = newest(l.events, maxUpdates); len(l.events) == maxUpdates {
+		l.oldest = l.events[maxUpdates-1].at
+	}
+}
+
+// addChildren adds the changes to an entity's records under the accounts. It reads more than a short page only if too
+// many of the latest changes are the user's own.
+func (l *latestChanges) addChildren(entity string, accounts []crm.RecordID) error {
+	added := 0
+	for _, limit := range []int{maxUpdates + 5, maxExamined} {
+		found, err := l.finder.listUpTo(limit, entity, "-updated_at", isOneOf(field.Account, accounts), "updated_at >= "+instant(l.oldest))
+		if err != nil {
+			return err
+		}
+		l.add(found[min(added, len(found)):])
+		if added = len(found); added < limit || found[added-1].Stamp.HLC.Time().Before(l.oldest) {
+			break
+		}
+	}
+	return nil
 }
