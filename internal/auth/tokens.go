@@ -3,7 +3,6 @@ package auth
 import (
 	"bytes"
 	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -40,8 +39,16 @@ type TokenEntry struct {
 type Tokens struct {
 	path string
 
-	mu      sync.RWMutex // guards entries, and the file while it is written
+	mu      sync.RWMutex // guards the rest, and the file while it is written
 	entries []TokenEntry
+	byHash  map[[sha256.Size]byte]int // index in entries
+}
+
+func (t *Tokens) setEntries(entries []TokenEntry) {
+	t.entries, t.byHash = entries, make(map[[sha256.Size]byte]int, len(entries))
+	for i := range entries {
+		t.byHash[entries[i].hash] = i
+	}
 }
 
 const tokensVersion = 1
@@ -70,7 +77,9 @@ func LoadTokens(dir string) (*Tokens, error) {
 		return t, nil
 	}
 	if err == nil {
-		t.entries, err = parseTokens(data)
+		var entries []TokenEntry
+		entries, err = parseTokens(data)
+		t.setEntries(entries)
 	}
 	if err != nil && CodeOf(err) != CodeFileExposed {
 		err = wrapError(CodeTokensFileInvalid, err, "%s is not usable: restore your saved copy, or remove it and issue the tokens again", t.path)
@@ -151,8 +160,8 @@ func (t *Tokens) Entries() []TokenEntry {
 }
 
 // Check returns the name and actor of the token in an Authorization header value. Its [*Error] has code
-// [CodeTokenMissing], [CodeTokenNotBearer], [CodeTokenMalformed] or [CodeTokenUnknown]. It compares
-// against every token, so its timing reveals only how many there are.
+// [CodeTokenMissing], [CodeTokenNotBearer], [CodeTokenMalformed] or [CodeTokenUnknown]. Its timing depends
+// only on the SHA-256 hash of the token, from which no valid token can be derived.
 func (t *Tokens) Check(header string) (name, actor string, err error) {
 	found, err := t.Find(header)
 	return found.Name, found.Actor, err
@@ -167,14 +176,8 @@ func (t *Tokens) Find(header string) (TokenEntry, error) {
 	hash := HashBearer(token)
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	// The time of the search can reveal only the start of a hash, from which no token can be derived.
-	found := -1
-	for i := range t.entries {
-		if stored := &t.entries[i].hash; stored[0] == hash[0] && subtle.ConstantTimeCompare(hash[:], stored[:]) == 1 {
-			found = i
-		}
-	}
-	if found < 0 {
+	found, ok := t.byHash[hash]
+	if !ok {
 		return TokenEntry{}, newError(CodeTokenUnknown, "unknown bearer token: it was revoked or belongs to another node; ask an administrator for a new one")
 	}
 	return t.entries[found], nil
@@ -202,7 +205,7 @@ func (t *Tokens) save(entries []TokenEntry) error {
 	if err := replaceFile(t.path, append(data, '\n'), secretMode); err != nil {
 		return err
 	}
-	t.entries = entries
+	t.setEntries(entries)
 	return nil
 }
 
