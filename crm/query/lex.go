@@ -40,6 +40,7 @@ func (t token) describe() string {
 // lex splits src into tokens. On failure it returns an error message and its byte offset; on success the
 // offset is negative.
 func lex(src string) (tokens []token, message string, at int) {
+	tokens = make([]token, 0, min(len(src)/4, 48))
 	for i := 0; i < len(src); {
 		c := src[i]
 		switch {
@@ -124,6 +125,10 @@ func unexpectedSymbolMessage(s string) string {
 // lexText reads the text literal whose opening quote is src[i]. It supports a subset of CEL's escape
 // sequences.
 func lexText(src string, i int) (s string, next int, errMsg string) {
+	plain, _, closed := strings.Cut(src[i+1:], src[i:i+1])
+	if closed && !strings.ContainsAny(plain, "\\\n\r") && utf8.ValidString(plain) {
+		return plain, i + len(plain) + 2, ""
+	}
 	var b strings.Builder
 	for j := i + 1; j < len(src); {
 		switch c := src[j]; {

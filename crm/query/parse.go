@@ -133,6 +133,7 @@ func (p *parser) parse() (*Expr, error) {
 
 func (p *parser) exprOf(root *Node) *Expr {
 	var b strings.Builder
+	b.Grow(len(p.src))
 	root.write(&b, 0)
 	return &Expr{root: root, paths: p.pathOrder, text: b.String()}
 }
