@@ -23,7 +23,11 @@ func (r *Reader) As(actor string, action access.Action, now time.Time) (*Reader,
 // node applies too.
 func (r *Reader) AsAt(actor string, node crm.NodeID, action access.Action, now time.Time) (*Reader, error) {
 	r = r.Unscoped()
-	breakGlass, err := access.BreakGlassOf(r, actor, node, now)
+	grants, err := r.base.db.breakGlassGrants.get(&r.base.transaction, func() (int, error) { return r.base.Count(crm.EntityBreakGlass) })
+	var breakGlass *crm.Record
+	if grants > 0 || err != nil || r.overlay != nil && r.overlay.hasOverlayForEntity(crm.EntityBreakGlass) {
+		breakGlass, err = access.BreakGlassOf(r, actor, node, now)
+	}
 	if err != nil {
 		return r, err
 	}

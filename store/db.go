@@ -19,6 +19,7 @@ type DB struct {
 	lineage                         memo[crm.Lineage]
 	territoryNumbers                memo[*sync.Map] // crm.TerritoryID by code, for the codes that were found
 	territories                     memo[map[crm.TerritoryID]*crm.Record]
+	breakGlassGrants                memo[int] // most nodes have none, and every read asks
 	feedTerritories                 memo[[]crm.TerritoryID]
 }
 

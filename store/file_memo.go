@@ -20,11 +20,13 @@ func (m *memo[T]) get(t *transaction, load func() (T, error)) (T, error) {
 		return load()
 	}
 	version := t.fileVersion()
-	if e := m.latest.Load(); e != nil && e.version == version {
+	e := m.latest.Load()
+	if e != nil && e.version == version {
 		return e.value, nil
 	}
 	value, err := load()
-	if err == nil {
+	isOlder := e != nil && e.version.epoch == version.epoch && e.version.commit > version.commit
+	if err == nil && !isOlder { // a slow transaction must not displace the value of all the others
 		m.latest.Store(&memoEntry[T]{version, value})
 	}
 	return value, err

@@ -125,7 +125,7 @@ func (h *hit) dropLargeCopy() {
 
 // collectInOrder collects the first matching records of a plan that yields them in order.
 func (l *lister) collectInOrder(p plan) error {
-	l.hits = slices.Grow(l.hits, min(l.pageSize, 128)+1) // a large page is often nearly empty
+	l.hits = slices.Grow(l.hits, min(l.pageSize, 20)+1) // a large page is often nearly empty
 	m := p.newMerge(l)
 	if err := l.skipOffset(m); err != nil {
 		return err
@@ -266,17 +266,14 @@ func (l *lister) load(m *merge) (h hit, ok bool, err error) {
 	return h, true, nil
 }
 
-// decode returns the record of h. If it is not cacheable, it has only the given fields, or all if fields is
-// nil.
+// decode returns the record of h with at least the given fields, or all if fields is nil. A whole record is cached only
+// when it is listed again, because it displaces several encoded ones.
 func (l *lister) decode(h *hit, fields []crm.FieldID) (*crm.Record, error) {
 	if h.record != nil {
 		return h.record, nil
 	}
-	if h.cacheable {
-		fields = nil
-	}
 	rec, err := crm.DecodeFields(h.key.Entity, h.key.ID, h.encoded(), fields)
-	if base := l.r.base; err == nil && h.cacheable {
+	if base, wasCached := l.r.base, h.body == nil; err == nil && wasCached && fields == nil {
 		base.db.records.put(&base.transaction, h.key, cachedRecord{encoded: h.encoded(), decoded: rec})
 	}
 	return rec, l.wrapCorrupt(h, err)
@@ -332,7 +329,7 @@ func (l *lister) page(visit func(*crm.Record) error) (Page, error) {
 
 // withoutHidden returns rec, or a copy without the fields that r hides.
 func (r *Reader) withoutHidden(rec *crm.Record) *crm.Record {
-	if r.scope != nil && r.scope.HidesFields(rec.Entity) {
+	if r.scope != nil && r.scope.HidesCells(rec) {
 		return r.scope.StripHidden(rec.Clone())
 	}
 	return rec

@@ -13,6 +13,8 @@ const (
 	columnRowsPerRecordRead = 400
 	// scannedPerRecordRead is the number of records that a scan in ID order tests in that time.
 	scannedPerRecordRead = 4
+	// maxFilteredReads is the number of records that cost as much as using the columns of a small entity.
+	maxFilteredReads = 50
 	// spareMatches is the number of matches by which a scan may fall behind lister.readsPerMatch, by chance.
 	spareMatches = 4
 )
@@ -36,6 +38,9 @@ func (l *lister) collect(p plan) error {
 	}
 	if done, err := l.tryInOrder(p, maxReads); done {
 		return err
+	}
+	if !l.matchesAll { // a large page does not make it cheaper to read records that then fail the filter
+		maxReads = min(maxReads, maxFilteredReads+records/columnRowsPerRecordRead/2)
 	}
 	if p.selective && l.selectsAtMost(p, maxReads) {
 		return l.collectByPlan(p)

@@ -15,7 +15,7 @@ func (r *Reader) SharedRecord(e crm.EntityID, id crm.RecordID) (*crm.Record, err
 		return r.Record(e, id)
 	}
 	rec, err := r.base.sharedRecord(k)
-	if rec != nil && r.scope != nil && r.scope.HidesFields(e) {
+	if rec != nil && r.scope != nil && r.scope.HidesCells(rec) {
 		rec = rec.Clone()
 	}
 	return r.applyScope(rec, err)

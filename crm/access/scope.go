@@ -224,13 +224,29 @@ func (s *Scope) HidesFields(e crm.EntityID) bool {
 
 // StripHidden removes hidden fields from a readable record, or from one of its history entries.
 func (s *Scope) StripHidden(r *crm.Record) *crm.Record {
-	if s.HidesFields(r.Entity) {
+	if s.HidesCells(r) { // otherwise r may be shared
 		e := s.schema.EntityByID(r.Entity)
-		r.Cells = slices.DeleteFunc(r.Cells, func(c crm.Cell) bool {
-			return e.FieldByID(c.Field) == nil && !crm.IsImportCell(c.Field)
-		})
+		r.Cells = slices.DeleteFunc(r.Cells, func(c crm.Cell) bool { return isHidden(e, c.Field) })
 	}
 	return r
+}
+
+// HidesCells reports whether StripHidden would modify r.
+func (s *Scope) HidesCells(r *crm.Record) bool {
+	e := s.schema.EntityByID(r.Entity)
+	if !s.HidesFields(r.Entity) {
+		return false
+	}
+	for i := range r.Cells {
+		if isHidden(e, r.Cells[i].Field) {
+			return true
+		}
+	}
+	return false
+}
+
+func isHidden(visible *crm.Entity, f crm.FieldID) bool {
+	return visible.FieldByID(f) == nil && !crm.IsImportCell(f)
 }
 
 // May reports whether the actor may perform the action on the record.
