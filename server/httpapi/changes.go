@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"strconv"
 	"sync"
 	"time"
 
@@ -188,15 +189,28 @@ func (e *eventStream) send(name, id string, data any) bool {
 }
 
 func (e *eventStream) add(name, id string, data any) {
-	b, err := json.Marshal(data)
-	if err != nil {
-		panic("httpapi: cannot encode event: " + err.Error())
-	}
 	e.batch = append(append(e.batch, "event: "...), name...)
 	if id != "" {
 		e.batch = append(append(e.batch, "\nid: "...), id...)
 	}
-	e.batch = append(append(append(e.batch, "\ndata: "...), b...), "\n\n"...)
+	e.batch = append(appendEventData(append(e.batch, "\ndata: "...), data), "\n\n"...)
+}
+
+// appendEventData appends data as JSON. It encodes the usual change itself, because every stream sends every change.
+func appendEventData(dst []byte, data any) []byte {
+	if ev, ok := data.(*api.ChangeEvent); ok && *ev == (api.ChangeEvent{Entity: ev.Entity, ID: ev.ID, Rev: ev.Rev}) {
+		dst = app.AppendString(append(dst, `{"entity":`...), ev.Entity)
+		dst = app.AppendString(append(dst, `,"id":`...), ev.ID)
+		if ev.Rev != 0 {
+			dst = strconv.AppendUint(append(dst, `,"rev":`...), uint64(ev.Rev), 10)
+		}
+		return append(dst, '}')
+	}
+	b, err := json.Marshal(data)
+	if err != nil {
+		panic("httpapi: cannot encode event: " + err.Error())
+	}
+	return append(dst, b...)
 }
 
 func (e *eventStream) flushIfFull() bool { return len(e.batch) < eventBatchBytes || e.flush() }
