@@ -36,6 +36,18 @@ type concurrencyLimits struct {
 	streams, parses, nodeParses, exports, reports, transfers, queries *concurrencyLimit
 
 	largeEdits *concurrencyLimit // nil unless the node is hosted
+
+	reads *concurrency.Turns // so that saves and sync continue when reads overload the node
+}
+
+// readTurn is how long a read delays the next.
+const readTurn = 10 * time.Millisecond
+
+// takesTurns reports whether a request is a read that may wait for others. That of a single record is too short to
+// matter, a linearizable one mostly waits for the leader, and the node's status is needed most during an overload.
+func takesTurns(rt *route, consistency crm.Consistency) bool {
+	isStream := slices.Contains(rt.mediaTypes, mediaEventStream) || rt.has(longPoll)
+	return rt.onlyReads() && rt.queryKind != "point" && consistency.Level != crm.Leader && !isStream && !rt.has(whileLocked|whileDrained)
 }
 
 // largeEditBytes is the body size above which an edit can contain many records.
@@ -55,6 +67,7 @@ func newConcurrencyLimits(hosted bool, quota api.OrgQuota) concurrencyLimits {
 		queries:    limit("lists and searches", 32, 512),
 	}
 	l.nodeParses.perNode = true
+	l.reads = concurrency.NewTurns(runtime.GOMAXPROCS(0), readTurn)
 	if hosted { // leave processors for the other organizations
 		processors := max(1, min(runtime.NumCPU(), runtime.GOMAXPROCS(0))/2)
 		l.largeEdits = limit("large edits", 32, 32) // the waiting ones hold their bodies in memory

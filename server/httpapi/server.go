@@ -271,6 +271,13 @@ func (s *Server) serve(x *exchange) error {
 		if x.call.IdempotencyKey, err = idempotencyKey(rt, r); err != nil { // hashes the body, so a refused request must not get here
 			return err
 		}
+		if takesTurns(rt, x.call.Consistency) {
+			endTurn, err := s.concurrency.reads.Take(x.ctx())
+			if err != nil {
+				return err
+			}
+			defer endTurn()
+		}
 		return s.serveClient(x)
 	})
 }
