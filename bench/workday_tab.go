@@ -21,10 +21,13 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// These match createRefresher in web/src/api/live.ts.
+// These match busyMs in web/src/api/changes.ts.
 const (
-	refreshDelay = 250 * time.Millisecond
-	busyWindow   = 10 * time.Second
+	refreshDelay       = 250 * time.Millisecond
+	busyWindow         = 15 * time.Second
+	maxBusyTimes       = 40
+	recordsPerBusyTime = 4
+	maxBusyRecords     = 16 // per refresh
 )
 
 const (
@@ -43,12 +46,13 @@ type tab struct {
 	running sync.WaitGroup
 
 	queries map[string]*pageQuery // those of the open page, by path
-	busy    []time.Time           // the refreshes within busyWindow that had changes
+	busy    []time.Time           // when records changed, within busyWindow
 
 	status atomic.Pointer[api.Status] // the latest response
 
 	mu      sync.Mutex
 	changed map[string]bool // the entities that have changed since the last refresh
+	records map[string]bool // the IDs of up to maxBusyRecords of their records
 }
 
 // A pageQuery is a request that an open page repeats.
@@ -65,7 +69,7 @@ func (w *workplace) newTab(e employee, log *dayLog) *tab {
 	transport := &http.Transport{MaxConnsPerHost: browserConnections, MaxIdleConnsPerHost: browserConnections}
 	return &tab{
 		employee: e, place: w, log: log, http: &http.Client{Transport: transport},
-		random: rand.New(rand.NewPCG(42, uint64(e.number))), changed: map[string]bool{},
+		random: rand.New(rand.NewPCG(42, uint64(e.number))), changed: map[string]bool{}, records: map[string]bool{},
 	}
 }
 
@@ -156,8 +160,8 @@ func (t *tab) refresh(ctx context.Context, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.busy = slices.DeleteFunc(t.busy, func(at time.Time) bool { return now.Sub(at) > busyWindow })
-	minAge := time.Duration(len(t.busy)) * refreshDelay
-	if len(t.changed) > 0 {
+	minAge := t.minAge()
+	for n := 0; n < len(t.records); n += recordsPerBusyTime {
 		t.busy = append(t.busy, now)
 	}
 	for _, q := range t.queries {
@@ -172,6 +176,11 @@ func (t *tab) refresh(ctx context.Context, now time.Time) {
 		}
 	}
 	clear(t.changed)
+	clear(t.records)
+}
+
+func (t *tab) minAge() time.Duration {
+	return time.Duration(min(len(t.busy), maxBusyTimes)) * refreshDelay
 }
 
 // pollPeriod shortens the recorded period of the status as statusQuery in web/src/api/hooks.ts does.
@@ -179,7 +188,7 @@ func (t *tab) pollPeriod(q *pageQuery) time.Duration {
 	switch s := t.status.Load(); {
 	case q.path != statusPath || s == nil:
 	case s.Sync.State == api.SyncCatchingUp || !s.Connected && s.Sync.State != api.SyncOffline:
-		return time.Second
+		return max(time.Second, t.minAge())
 	case !s.Ready || s.Sync.State != api.SyncUpToDate || s.Outbox.Entries > s.Outbox.Internal:
 		return 5 * time.Second
 	}
@@ -197,10 +206,14 @@ func (t *tab) listen(ctx context.Context) error {
 	for lines.Scan() {
 		line := lines.Bytes() // decoding each event for every user would take a tenth of the machine
 		if rest, ok := bytes.CutPrefix(line, []byte(`data: {"entity":"`)); ok {
-			entity, _, _ := bytes.Cut(rest, []byte(`"`))
+			entity, rest, _ := bytes.Cut(rest, []byte(`","id":"`))
+			id, _, _ := bytes.Cut(rest, []byte(`"`))
 			t.log.events.Add(1)
 			t.mu.Lock()
 			t.changed[string(entity)] = true
+			if len(t.records) < maxBusyRecords {
+				t.records[string(id)] = true
+			}
 			t.mu.Unlock()
 		} else if bytes.HasPrefix(line, []byte(`data: {"`)) {
 			return fmt.Errorf("the change stream sent %s", line)

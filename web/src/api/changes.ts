@@ -80,3 +80,15 @@ const isOlder = (a: string, b: string) => a.localeCompare(b, "en", { numeric: tr
 export const clock = { now: 0, ownEdit: 0 };
 
 export const gapDetector = new GapDetector();
+
+export const refreshDelayMs = 250;
+
+export const msSince = (time: number) => Math.abs(Date.now() - time);
+
+// busy.times has the latest 40 times at which up to four records changed. One refresh adds at most four times, so that
+// a single large edit does not make the office busy.
+export const busy = { times: [] as number[] };
+
+// busyMs returns the least time between repeated requests: 0 in a quiet office, and up to 10 s in a busy one.
+// bench/workday_tab.go has the same rule.
+export const busyMs = () => busy.times.filter((time) => msSince(time) < 15_000).length * refreshDelayMs;

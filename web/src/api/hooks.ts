@@ -1,5 +1,6 @@
 import { QueryClient, queryOptions, useQuery } from "@tanstack/react-query";
 import { localizeSchema } from "../ui/labels";
+import { busyMs } from "./changes";
 import { api, Problem } from "./client";
 import type { Entity, Status } from "./types";
 
@@ -45,7 +46,7 @@ export const statusQuery = queryOptions({
   queryFn: () => api.get("/status"), // without a signal, so that the idle timeout applies
   refetchInterval: ({ state: { data, error } }) => {
     const sync = data?.sync?.state ?? "up_to_date";
-    if (sync === "catching_up" || (data?.connected === false && sync !== "offline")) return 1_000;
+    if (sync === "catching_up" || (data?.connected === false && sync !== "offline")) return Math.max(1_000, busyMs()); // a busy branch always has edits to send
     return error || !data?.ready || sync !== "up_to_date" || pendingChanges(data) ? 5_000 : 20_000;
   },
   retry: false,

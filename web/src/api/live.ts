@@ -1,6 +1,15 @@
 import type { Query } from "@tanstack/react-query";
 import { callEvents } from "./calls";
-import { clock, gapDetector, listenForChanges, type StreamEvent } from "./changes";
+import {
+  busy,
+  busyMs,
+  clock,
+  gapDetector,
+  listenForChanges,
+  msSince,
+  refreshDelayMs,
+  type StreamEvent,
+} from "./changes";
 import { queryClient } from "./hooks";
 import { recordContact } from "./idleTimeout";
 import type { Schema } from "./types";
@@ -64,12 +73,6 @@ function dependsOn(
     : dependencies(entity, state.data);
 }
 
-// bench/workday_tab.go has the same values.
-const refreshDelayMs = 250;
-const busyWindowMs = 10_000;
-
-const msSince = (time: number) => Math.abs(Date.now() - time);
-
 // A QueryHistory holds values of clock.now.
 interface QueryHistory {
   sent: number; // the start of the latest fetch
@@ -84,14 +87,14 @@ interface QueryHistory {
 // arrived, as by a save or a new page, already reflects it.
 //
 // If every page followed every colleague's edit, a node's load would grow with the square of its users. A displayed
-// query is therefore refetched only when it is 250 ms old for each refresh with changes in the last 10 s. This does not
+// query is therefore refetched only when it is as old as busyMs says. This does not
 // apply to data from before the user's own edit, or to the changed record itself.
 export function createRefresher(signal: AbortSignal): (streamEvent: StreamEvent) => void {
   const cache = queryClient.getQueryCache();
   const changes = new Map<string, { ids: Set<unknown>; at: number }>(); // by entity, since the last refresh
   const history = new WeakMap<Query, QueryHistory>();
   let missedAt = 0;
-  let busyTimes: number[] = [];
+  busy.times = [];
   let timer: ReturnType<typeof setTimeout> | undefined;
   const historyOf = (q: Query) => {
     if (!history.has(q)) history.set(q, { sent: 0, read: 0, changed: 0, urgent: 0 });
@@ -117,7 +120,7 @@ export function createRefresher(signal: AbortSignal): (streamEvent: StreamEvent)
     if (h.changed <= h.read) return false;
     const isThrottled = q.isActive() && h.read >= Math.max(h.urgent, clock.ownEdit);
     // A costly query sets meta.minAgeMs.
-    const minAgeMs = Math.max(Number(q.meta?.minAgeMs ?? 0), isThrottled ? busyTimes.length * refreshDelayMs : 0);
+    const minAgeMs = Math.max(Number(q.meta?.minAgeMs ?? 0), isThrottled ? busyMs() : 0);
     const mustWait = q.state.fetchStatus !== "idle" || msSince(q.state.dataUpdatedAt) < minAgeMs;
     if (mustWait) scheduleRefresh();
     else h.changed = 0;
@@ -125,10 +128,10 @@ export function createRefresher(signal: AbortSignal): (streamEvent: StreamEvent)
   };
   const refresh = () => {
     timer = undefined;
-    busyTimes = busyTimes.filter((time) => msSince(time) < busyWindowMs);
     const due = cache.getAll().filter(isDue);
     queryClient.invalidateQueries({ predicate: (q) => due.includes(q) });
-    if (changes.size > 0) busyTimes.push(Date.now());
+    const records = [...changes.values()].reduce((n, { ids }) => n + ids.size, 0);
+    for (let n = 0; n < Math.min(records, 16); n += 4) busy.times = [...busy.times.slice(-39), Date.now()];
     changes.clear();
     missedAt = 0;
   };
