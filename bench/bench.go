@@ -173,7 +173,9 @@ func run(ctx context.Context, o options) (rows []row, err error) {
 		}
 		fmt.Printf("\n## %s\n", s.title)
 		began := time.Now()
+		steal := watchSteal()
 		err := b.measure(ctx, s)
+		b.note("CPU steal time: %.0f%%", steal())
 		if err == nil && o.root != "" {
 			err = b.publish(o.root, s)
 		}

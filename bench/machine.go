@@ -90,3 +90,19 @@ func measureFsync(dir string) (p50, p99 time.Duration, err error) {
 	slices.Sort(times)
 	return times[100], times[198], nil
 }
+
+// watchSteal returns a function that reports the percentage of the processors' time since now in which a hypervisor ran
+// other machines although this one had work. The result is NaN if the system does not say.
+func watchSteal() func() float64 {
+	ticks := func() (stolen, total float64) {
+		stat, _ := os.ReadFile("/proc/stat")
+		var user, nice, system, idle, wait, irq, softIRQ float64
+		_, _ = fmt.Sscan(strings.TrimPrefix(string(stat), "cpu"), &user, &nice, &system, &idle, &wait, &irq, &softIRQ, &stolen)
+		return stolen, user + nice + system + idle + wait + irq + softIRQ + stolen
+	}
+	stolenBefore, totalBefore := ticks()
+	return func() float64 {
+		stolen, total := ticks()
+		return 100 * (stolen - stolenBefore) / (total - totalBefore)
+	}
+}

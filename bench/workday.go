@@ -117,7 +117,7 @@ var goroutinesMetric = regexp.MustCompile(`(?m)^go_goroutines\S* (\S+)`)
 func (b *bench) sampleWorkday(ctx context.Context, w *workplace, log *dayLog, users int) (peakMiB int, err error) {
 	start, seen := time.Now(), 0
 	for range workdaySamples {
-		began := time.Now()
+		began, steal := time.Now(), watchSteal()
 		before, err := w.branch.cpuTime()
 		if err := errors.Join(err, wait(ctx, b.workday.duration/workdaySamples)); err != nil {
 			return 0, err
@@ -135,9 +135,9 @@ func (b *bench) sampleWorkday(ctx context.Context, w *workplace, log *dayLog, us
 		}
 		actions := log.actionsFrom(seen)
 		seen, peakMiB = seen+len(actions), max(peakMiB, mib)
-		fmt.Printf("%d users after %v: %s; %.2f cores, %d MiB (%d not mapped files), %s goroutines, revision %d\n",
+		fmt.Printf("%d users after %v: %s; %.2f cores, %d MiB (%d not mapped files), %s goroutines, revision %d, %.0f%% steal\n",
 			users, time.Since(start).Round(time.Second), actions, cores, mib, anonymous,
-			firstGroup(goroutinesMetric, string(metrics)), status.Revision)
+			firstGroup(goroutinesMetric, string(metrics)), status.Revision, steal())
 	}
 	return peakMiB, nil
 }
