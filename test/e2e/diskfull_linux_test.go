@@ -110,10 +110,9 @@ func verifyWithCopy(ctx context.Context, t *testing.T, c *Cluster, w *writer, p 
 	converge(ctx, t, c, w)
 	must(t, c.Stop())
 	copyDir := t.TempDir()
-	for _, name := range []string{"master.db", "base.db"} {
-		copyFile(t, filepath.Join(p.Dir, name), filepath.Join(copyDir, name))
+	for _, name := range []string{"master.db", "base.db", "journal.db"} {
+		copyDatabase(t, name, p.Dir, copyDir)
 	}
-	copyJournal(t, p.Dir, copyDir)
 	p.Dir = copyDir
 	compareDigests(t, c)
 }

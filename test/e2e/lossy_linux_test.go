@@ -88,7 +88,7 @@ func TestPowerCut_AtTheAcknowledgement(t *testing.T) {
 func countOutboxEdits(t *testing.T, dir string) (n int) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "journal.db") // this process must not memory-map a file on the mount
-	copyJournal(t, dir, filepath.Dir(path))
+	copyDatabase(t, "journal.db", dir, filepath.Dir(path))
 	j, err := store.OpenJournal(path, store.Options{})
 	must(t, err)
 	defer j.Close()

@@ -53,9 +53,9 @@ func TestLostEditsAreDetected(t *testing.T) {
 	wantViolations(t, first.violations, "edit 33 is lost")
 
 	oldJournal := t.TempDir()
-	restart(second, func() { copyJournal(t, branch.Dir, oldJournal) })
+	restart(second, func() { copyDatabase(t, "journal.db", branch.Dir, oldJournal) })
 	edit(second, 2)
-	restart(second, func() { copyJournal(t, oldJournal, branch.Dir) })
+	restart(second, func() { copyDatabase(t, "journal.db", oldJournal, branch.Dir) })
 	wantViolations(t, second.violations, "edit 21 is lost", "edit 22 is lost")
 
 	must(t, master.Start())
@@ -95,11 +95,11 @@ func dropLastCommit(t *testing.T, journal string) {
 	must(t, os.WriteFile(path, b, 0o600))
 }
 
-// copyJournal copies a journal and its write-ahead log, as far as they exist.
-func copyJournal(t *testing.T, fromDir, toDir string) {
+// copyDatabase copies a database file and its write-ahead log, as far as they exist.
+func copyDatabase(t *testing.T, file, fromDir, toDir string) {
 	t.Helper()
-	log := store.LogPaths("journal.db")
-	for _, name := range append(log[:], "journal.db") {
+	log := store.LogPaths(file)
+	for _, name := range append(log[:], file) {
 		copyFile(t, filepath.Join(fromDir, name), filepath.Join(toDir, name))
 	}
 }
