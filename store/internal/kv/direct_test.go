@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"sync"
@@ -90,4 +91,17 @@ func TestReplace_DropsTheLogOfACorruptFile(t *testing.T) {
 	wantEntries(t, f, 0)
 	appendEntries(t, f, 1, 1)
 	wantEntries(t, openLogged(t, crashCopy(t, f), o), 1)
+}
+
+func TestLog_KeepsNothingOfADeletedFile(t *testing.T) {
+	path, erased := tempPath(t), []byte("erased")
+	for _, segment := range LogPaths(path) {
+		must(t, os.WriteFile(segment, bytes.Repeat(erased, minSegmentGrowth), 0o600))
+	}
+	appendEntries(t, openLogged(t, path, Options{NoSync: true}), 1, 1)
+	for _, segment := range LogPaths(path) {
+		if raw, err := os.ReadFile(segment); err != nil || bytes.Contains(raw, erased) {
+			t.Errorf("%s has data of the deleted file; error: %v", segment, err)
+		}
+	}
 }

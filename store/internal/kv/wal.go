@@ -139,6 +139,11 @@ func (w *wal) start() error {
 	w.closeSegments()
 	var err error
 	for i, path := range LogPaths(w.f.path) {
+		// The log of a file that was deleted or replaced may hold data that has since been erased. An empty segment stays,
+		// because the file may refer to it after a failed start.
+		if err == nil && w.salt == 0 && fileSize(path) > 0 {
+			err = os.Remove(path)
+		}
 		if err == nil {
 			w.segments[i], err = openSegment(path)
 		}
