@@ -81,8 +81,10 @@ const maxLoggedItems = 5000
 
 // updateBase applies the change in one transaction, which bypasses the write-ahead log if it may write many rows.
 func (c *change) updateBase() error {
-	changesSchema := slices.ContainsFunc(c.items, func(it syncproto.Item) bool { return isMetadata(it.Entity) })
-	if changesSchema || len(c.items) > maxLoggedItems || c.state.position().hasStaged() {
+	affectsOtherRecords := len(c.fullTerritories) > 0 || slices.ContainsFunc(c.items, func(it syncproto.Item) bool {
+		return isMetadata(it.Entity) || it.Entity == crm.EntitySite // a revoked grant drops a whole territory
+	})
+	if affectsOtherRecords || len(c.items) > maxLoggedItems || c.state.position().hasStaged() {
 		return c.files.base.UpdateDirect(c.apply)
 	}
 	return c.files.base.Update(c.apply)

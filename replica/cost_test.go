@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -249,5 +250,30 @@ func TestCost_OfAFeedBatch(t *testing.T) {
 			}
 		}
 		b.wantSameAs(m)
+	})
+}
+
+// The log would hold a deletion for every row of the territory, and readers would have to sort them in memory.
+func TestCost_ARevocationBypassesTheLog(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m, synced := newScriptedMaster(t), make(chan string, 1000)
+		b := start(t, m, t.TempDir(), func(c *Config) {
+			c.Store.Disk = &store.Disk{Sync: func(path string) error {
+				if strings.Contains(path, "base.db") {
+					synced <- path
+				}
+				return nil
+			}}
+		})
+		synctest.Wait()
+		m.edit(account("account", text(accTerritory, "south")))
+		synctest.Wait()
+		for len(synced) > 0 {
+			<-synced
+		}
+		m.edit(crm.Op{Kind: crm.OpSetRemove, Entity: crm.EntitySite, Record: id("site lisbon"), BaseVersion: crm.Version{Rev: m.head()},
+			Cells: []crm.Input{{Field: crm.SiteTerritories, Value: crm.ChoicesValue("south")}}})
+		synctest.Wait()
+		b.want(<-synced, b.files.base.Path())
 	})
 }
