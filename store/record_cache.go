@@ -14,9 +14,8 @@ const (
 )
 
 // A recordCache holds live records that lists have reached through an index, and those of [Reader.SharedRecord] and
-// [Reader.Title]. The records of a list are
-// scattered over the file, so finding and decoding them is most of its cost, and users open the same lists
-// again and again. When the cache is full, it evicts random records.
+// [Reader.Title]. The records of a list are scattered over the file, so finding and decoding them is most of its cost,
+// and users open the same lists again and again. When the cache is full, it evicts random records.
 //
 // A commit removes the records that it changes before it becomes visible, and transactions with an older
 // snapshot can add none after that. An entry is therefore valid from the commit at which it was read onward.

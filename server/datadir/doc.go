@@ -24,8 +24,8 @@
 //	audit/                the node's audit log
 //	audit-archive/        a master's copies of the other nodes' audit logs
 //	journal.db  base.db   replicas: pending edits and committed records
-//	journal.db.wal0, 1    replicas: the journal's write-ahead log, until a clean stop
 //	master.db  raft/      masters: committed records and the Raft log
+//	*.db.wal0, 1          each database's write-ahead log, until a clean stop
 //	encrypted/            replicas with disk encryption: the encrypted directory
 //	encryption.json       replicas with disk encryption: the wrapped key of that directory
 //
