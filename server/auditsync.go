@@ -88,7 +88,10 @@ func (a *auditSync) runReplica(ctx context.Context) {
 			continue
 		}
 		err := a.exchange(ctx, s.Master, func(c *peer.Stream) error {
+			pace, packingSince := new(concurrency.Pace), time.Now()
 			_, err := log.Send(func(x audit.Excerpt) (int64, error) {
+				pace.Rest(ctx, time.Since(packingSince))
+				defer func() { packingSince = time.Now() }()
 				if a.mustYield() {
 					return 0, errAuditYields
 				}

@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/server/integrity"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 const (
@@ -18,7 +19,7 @@ const (
 	minKeyCheckPause = 10 * time.Second
 	// minHostedKeyCheckPause replaces it in a hosted node, which shares its processors with many others.
 	minHostedKeyCheckPause = 10 * time.Minute
-	// keyCheckPauseFactor is the ratio of that pause to the duration of a check. It limits the checks to 1% of
+	// keyCheckPauseFactor is the ratio of that pause to the duration of a check. It limits the checks to under 1% of
 	// a core.
 	keyCheckPauseFactor = 100
 )
@@ -46,7 +47,7 @@ func (k *keyChecker) Run(ctx context.Context) error {
 			continue
 		}
 		if at := k.dataPosition(); ring != checkedRing || at != checkedAt {
-			report, err := k.verify(ctx, ring)
+			report, err := k.verify(ctx, paced(n.backend().Read), ring)
 			if err != nil {
 				n.log().Debug("failed to verify encrypted values; will retry", "error", err)
 				at = dataPosition{}
@@ -58,6 +59,17 @@ func (k *keyChecker) Run(ctx context.Context) error {
 		next = time.Now().Add(max(minPause, keyCheckPauseFactor*time.Since(start)))
 	}
 	return nil
+}
+
+// paced returns a function that rests after each read.
+func paced(read privacy.ReadFunc) privacy.ReadFunc {
+	var pace concurrency.Pace
+	return func(ctx context.Context, c crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+		start := time.Now()
+		f, err := read(ctx, c, fn)
+		pace.Rest(ctx, time.Since(start))
+		return f, err
+	}
 }
 
 // A dataPosition changes whenever a node's committed data does.
@@ -78,10 +90,10 @@ func (k *keyChecker) dataPosition() dataPosition {
 
 // verify decrypts the node's values. A replica that has not received any keys since it started has nothing
 // to verify; its status reports that state separately.
-func (k *keyChecker) verify(ctx context.Context, ring *fieldcrypt.Ring) (fieldcrypt.Report, error) {
+func (k *keyChecker) verify(ctx context.Context, read privacy.ReadFunc, ring *fieldcrypt.Ring) (fieldcrypt.Report, error) {
 	n := k.node
 	awaitsKeys := n.replica != nil && ring.Empty() && n.upstreamAddr() == ""
-	report, err := privacy.VerifyEncrypted(ctx, n.backend().Read, ring)
+	report, err := privacy.VerifyEncrypted(ctx, read, ring)
 	k.unused.Store(err == nil && report.Decrypted+report.Unreadable() == 0)
 	if awaitsKeys {
 		return fieldcrypt.Report{}, nil
@@ -104,7 +116,7 @@ func (k *keyChecker) findings(ctx context.Context) ([]api.Finding, error) {
 			n.log().Debug("failed to fetch field encryption keys", "error", err)
 		}
 	}
-	report, err := k.verify(ctx, n.keys.Ring())
+	report, err := k.verify(ctx, n.backend().Read, n.keys.Ring())
 	if crm.CodeOf(err) == crm.CodeUnavailable {
 		return nil, nil // the node has no data yet
 	}

@@ -25,3 +25,16 @@ func TestTurns(t *testing.T) {
 		takeAfter(time.Second)()
 	})
 }
+
+func TestPace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var pace Pace
+		const ms = time.Millisecond
+		for _, step := range []struct{ worked, rest time.Duration }{{3 * ms, 0}, {3 * ms, 30 * ms}, {ms, 0}, {time.Hour, time.Second}} {
+			start := time.Now()
+			if pace.Rest(t.Context(), step.worked); time.Since(start) != step.rest {
+				t.Errorf("rested %v after %v, want %v", time.Since(start), step.worked, step.rest)
+			}
+		}
+	})
+}
