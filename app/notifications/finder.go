@@ -1,6 +1,7 @@
 package notifications
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/work"
 )
@@ -59,12 +61,20 @@ func (f *finder) list(entity, sort string, conditions ...string) ([]*crm.Record,
 }
 
 func (f *finder) listUpTo(limit int, entity, sort string, conditions ...string) ([]*crm.Record, error) {
+	return f.listField("", limit, entity, sort, conditions...)
+}
+
+// listField is like listUpTo, but the records may have only their stamp, created_at and the named field, unless that is "".
+func (f *finder) listField(name string, limit int, entity, sort string, conditions ...string) ([]*crm.Record, error) {
 	where := strings.Join(slices.DeleteFunc(slices.Clone(conditions), func(c string) bool { return c == "" }), " && ")
 	l, visible, err := app.BuiltinList(f.rd.Schema(), entity, where, sort)
 	if !visible {
 		return nil, err
 	}
 	l.Limit = limit
+	if only := l.Entity.Field(name); only != nil {
+		l.Fields = slices.Compact([]*crm.Field{only, cmp.Or(l.Entity.Field(field.CreatedAt), only)})
+	}
 	page, err := f.rd.List(l)
 	f.rd.RecordsScanned += page.Scanned
 	return page.Records, err

@@ -135,13 +135,20 @@ func (f *finder) assignments() (out []event, err error) {
 		if p := work.Of(e); p == nil || !p.NotifiesOwner {
 			continue
 		}
-		found, err := f.list(e.Name, "-updated_at", f.mine(), work.Open(e), f.recent(field.UpdatedAt))
+		found, err := f.listField(field.Owner, maxExamined, e.Name, "-updated_at", f.mine(), work.Open(e), f.recent(field.UpdatedAt))
 		if err != nil {
 			return nil, err
 		}
 		var events []event
 		for _, rec := range found {
-			if s := f.rd.Row(rec).Cell(field.Owner).Stamp; f.byOther(rec, s) && !isHistorical(rec, s) {
+			s := f.rd.Row(rec).Cell(field.Owner).Stamp
+			if !f.byOther(rec, s) || isHistorical(rec, s) { // as with most, so they are not read whole
+				continue
+			}
+			if rec, err = f.rd.Record(e.ID, rec.ID); err != nil {
+				return nil, err
+			}
+			if !rec.IsMigrated(s) {
 				events = append(events, addressedEvent("assignment", rec, s))
 			}
 		}

@@ -1,8 +1,8 @@
 package notifications
 
 import (
+	"cmp"
 	"slices"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -26,16 +26,14 @@ func Updates(rd *app.Reader, _ app.None) (out api.Items[api.Update], err error) 
 	if err != nil {
 		return out, err
 	}
-	latest := &latestChanges{finder: f, oldest: f.since}
-	latest.add(accounts)
-	for _, entity := range accountChildren {
-		for chunk := range slices.Chunk(ids, idsPerQuery) {
-			if err := latest.addChildren(entity, chunk); err != nil {
-				return out, err
-			}
-		}
+	events, complete, err := f.latestChanges(accounts, ids, maxUpdates+5)
+	if !complete && err == nil { // too many of the latest changes are the user's own
+		events, _, err = f.latestChanges(accounts, ids, maxExamined)
 	}
-	for _, ev := range latest.events {
+	if err != nil {
+		return out, err
+	}
+	for _, ev := range events {
 		update, err := describe(rd, ev)
 		if err != nil {
 			return out, err
@@ -62,37 +60,37 @@ func (f *finder) accounts() (out []*crm.Record, ids []crm.RecordID, err error) {
 	return out, ids, err
 }
 
-// latestChanges collects the maxUpdates latest changes that others made.
-type latestChanges struct {
-	finder *finder
-	events []event   // newest first
-	oldest time.Time // an earlier change cannot be among them
-}
-
-func (l *latestChanges) add(records []*crm.Record) {
-	for _, rec := range records {
-		if ev, ok := l.finder.lastChange(rec); ok && ev.at.After(l.finder.since) {
-			l.events = append(l.events, ev)
+// latestChanges returns the maxUpdates latest changes that others made to the accounts and their children. It examines
+// up to limit children for each query. complete is false if more of them could have changed the result.
+func (f *finder) latestChanges(accounts []*crm.Record, ids []crm.RecordID, limit int) (events []event, complete bool, err error) {
+	candidates, omitted := slices.Clone(accounts), crm.HLC(0) // no record that is not a candidate changed after omitted
+	for _, entity := range accountChildren {
+		for chunk := range slices.Chunk(ids, idsPerQuery) {
+			found, err := f.listField(field.CreatedAt, limit, entity, "-updated_at", isOneOf(field.Account, chunk), f.recent(field.UpdatedAt))
+			if err != nil {
+				return nil, false, err
+			}
+			if candidates = append(candidates, found...); len(found) == limit {
+				omitted = max(omitted, found[limit-1].Stamp.HLC)
+			}
 		}
 	}
-	if l.events = newest(l.events, maxUpdates); len(l.events) == maxUpdates {
-		l.oldest = l.events[maxUpdates-1].at
-	}
-}
-
-// addChildren adds the changes to an entity's records under the accounts. It reads more than a short page only if too
-// many of the latest changes are the user's own.
-func (l *latestChanges) addChildren(entity string, accounts []crm.RecordID) error {
-	added := 0
-	for _, limit := range []int{maxUpdates + 5, maxExamined} {
-		found, err := l.finder.listUpTo(limit, entity, "-updated_at", isOneOf(field.Account, accounts), "updated_at >= "+instant(l.oldest))
-		if err != nil {
-			return err
-		}
-		l.add(found[min(added, len(found)):])
-		if added = len(found); added < limit || found[added-1].Stamp.HLC.Time().Before(l.oldest) {
+	isTooOld := func(t crm.HLC) bool { return len(events) == maxUpdates && t.Time().Before(events[maxUpdates-1].at) }
+	slices.SortFunc(candidates, func(a, b *crm.Record) int { return cmp.Compare(b.Stamp.HLC, a.Stamp.HLC) })
+	for _, c := range candidates {
+		if isTooOld(c.Stamp.HLC) {
 			break
 		}
+		if created := c.Cell(crm.FieldCreatedAt); created != nil && sameEdit(created.Stamp, c.Stamp) && created.Value.Time().Before(f.since) {
+			continue // imported history
+		}
+		rec, err := f.rd.Record(c.Entity, c.ID)
+		if err != nil {
+			return nil, false, err
+		}
+		if ev, ok := f.lastChange(rec); ok && ev.at.After(f.since) {
+			events = newest(append(events, ev), maxUpdates)
+		}
 	}
-	return nil
+	return events, omitted == 0 || isTooOld(omitted), nil
 }
