@@ -156,12 +156,15 @@ func (a *App) IsRestricted(ctx context.Context, actor string) (restricted bool, 
 	return restricted || access.IsServiceAccount(actor), err
 }
 
-// CheckAccess returns a crm.CodeUnauthorized error if the actor may no longer read anything.
+// CheckAccess returns an error of [App.RequireRole], or one with crm.CodeUnauthorized, if the actor may no longer read anything.
 func (a *App) CheckAccess(ctx context.Context, actor string) error {
 	if !access.NeedsAuthorization(actor) {
 		return nil
 	}
 	_, err := a.Read(ctx, Caller{Actor: actor}, Local, func(rd *store.Reader) error {
+		if err := requireRole(rd, actor); err != nil {
+			return err
+		}
 		if len(rd.Schema().Entities) == 0 {
 			return &crm.Error{Code: crm.CodeUnauthorized, Item: actor, Message: "this account no longer has any permission: ask an administrator"}
 		}

@@ -54,7 +54,8 @@ func (s *Server) authorize(rt *route, r *http.Request, extendSession bool) (c ca
 	if access.IsCustomer(c.Actor) && rt.allow != staffAndCustomers {
 		return c, &crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: "this operation is not available to customers"}
 	}
-	if rt.allow != staffPendingMFA { // a user without a role can still set up their sign-in, and sign out
+	// A user without a role can still set up their sign-in, and sign out. recheckAccess checks the role itself.
+	if rt.allow != staffPendingMFA && extendSession {
 		if err := s.cfg.App.RequireRole(r.Context(), c.Actor); err != nil {
 			return c, err
 		}
