@@ -86,7 +86,7 @@ func (b *bench) tryUsers(ctx context.Context, w *workplace, users int) (served b
 		first := start.Add(interval * time.Duration(i) / time.Duration(users))
 		running.Go(func() { w.newTab(e, log).run(ctx, first, interval) })
 	}
-	if err := wait(ctx, interval); err != nil { // until every user has a page open
+	if err := wait(ctx, 2*interval); err != nil { // until every user has a page open that has noticed how busy the office is
 		return false, err
 	}
 	if path := b.profilePath(fmt.Sprint("workday ", users)); path != "" {

@@ -93,7 +93,7 @@ func (w *workplace) open(ctx context.Context, records, users int) (err error) {
 	if err := w.startBranchProcess(ctx); err != nil {
 		return err
 	}
-	return w.rehearse(ctx)
+	return w.checkScript(ctx)
 }
 
 func (w *workplace) createStaff(ctx context.Context, hq *client.Client, users int) error {
@@ -230,8 +230,8 @@ func (w *workplace) startBranchProcess(ctx context.Context) (err error) {
 	return nil
 }
 
-// rehearse runs every step without other load. It fails if the recording no longer fits the API.
-func (w *workplace) rehearse(ctx context.Context) error {
+// checkScript runs every step without other load. It fails if the recording no longer fits the API.
+func (w *workplace) checkScript(ctx context.Context) error {
 	var errs []error
 	for _, e := range w.staff[:len(staffRoles)] {
 		for _, s := range w.script[e.role] {
