@@ -207,14 +207,8 @@ func appendCellValue(dst []byte, c *Cell, stamps []Stamp) []byte {
 
 // DecodeRecord decodes what AppendRecord wrote under the given key. It never panics on corrupt input.
 func DecodeRecord(entity EntityID, id RecordID, b []byte) (*Record, error) {
-	return DecodeFields(entity, id, string(b), nil)
-}
-
-// DecodeFields is like [DecodeRecord]. If fields is not nil, it skips the cells of all other fields, unless the
-// record has pending edits, because its version then depends on all cells. Text values refer to encoded.
-func DecodeFields(entity EntityID, id RecordID, encoded string, fields []FieldID) (*Record, error) {
 	r := new(Record)
-	if err := r.decode(entity, id, encoded, fields); err != nil {
+	if err := r.Decode(entity, id, b); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -222,10 +216,12 @@ func DecodeFields(entity EntityID, id RecordID, encoded string, fields []FieldID
 
 // Decode is like [DecodeRecord], but overwrites r and the array of its Cells. r is undefined after an error.
 func (r *Record) Decode(entity EntityID, id RecordID, b []byte) error {
-	return r.decode(entity, id, string(b), nil)
+	return r.DecodeFields(entity, id, string(b), nil)
 }
 
-func (r *Record) decode(entity EntityID, id RecordID, encoded string, fields []FieldID) error {
+// DecodeFields is like [Record.Decode]. If fields is not nil, it skips the cells of all other fields, unless the
+// record has pending edits, because its version then depends on all cells. Text values refer to encoded.
+func (r *Record) DecodeFields(entity EntityID, id RecordID, encoded string, fields []FieldID) error {
 	d := decoder{s: encoded}
 	*r = Record{Entity: entity, ID: id, Cells: r.Cells}
 	d.header(r)

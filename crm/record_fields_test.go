@@ -11,7 +11,8 @@ func TestDecodeFields(t *testing.T) {
 	for rev, want := range map[crm.Rev][]crm.FieldID{2: {18}, crm.Pending: {16, 18, 19}} {
 		r := sampleRecord()
 		r.Stamp.Rev = rev
-		decoded, err := crm.DecodeFields(r.Entity, r.ID, string(crm.AppendRecord(nil, r)), []crm.FieldID{40, 18})
+		decoded := new(crm.Record)
+		err := decoded.DecodeFields(r.Entity, r.ID, string(crm.AppendRecord(nil, r)), []crm.FieldID{40, 18})
 		if err != nil {
 			t.Fatal(err)
 		}

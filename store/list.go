@@ -84,8 +84,9 @@ type lister struct {
 	pageSize int
 	hits     []hit // in sort order; holds up to pageSize+1 hits, to detect whether there is a next page
 	scanned  int
-	matched  int // records that passed a test
-	total    int // see Page.Total
+	matched  int         // records that passed a test
+	total    int         // see Page.Total
+	reused   *crm.Record // for a transient list; otherwise nil
 	raw      *crm.Raw
 	peek     func(crm.FieldID) crm.Value // raw.Peek, which would otherwise be allocated for each record
 
@@ -272,8 +273,12 @@ func (l *lister) decode(h *hit, fields []crm.FieldID) (*crm.Record, error) {
 	if h.record != nil {
 		return h.record, nil
 	}
-	rec, err := crm.DecodeFields(h.key.Entity, h.key.ID, h.encoded(), fields)
-	if base, wasCached := l.r.base, h.body == nil; err == nil && wasCached && fields == nil {
+	rec, keep := l.reused, h.body == nil && fields == nil
+	if rec == nil || keep {
+		rec = new(crm.Record)
+	}
+	err := rec.DecodeFields(h.key.Entity, h.key.ID, h.encoded(), fields)
+	if base := l.r.base; err == nil && keep {
 		base.db.records.put(&base.transaction, h.key, cachedRecord{encoded: h.encoded(), decoded: rec})
 	}
 	return rec, l.wrapCorrupt(h, err)
@@ -300,6 +305,9 @@ func (l *lister) page(visit func(*crm.Record) error) (Page, error) {
 	n := min(len(l.hits), l.pageSize)
 	if n > 0 && visit == nil {
 		p.Records = make([]*crm.Record, n)
+	}
+	if n > 0 && visit != nil && l.q.Transient {
+		l.reused = new(crm.Record)
 	}
 	fields := l.neededFields()
 	for i := range n {

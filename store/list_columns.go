@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/report"
@@ -132,6 +133,7 @@ func (l *lister) collectFromColumns(s *columnSet, def *report.List, needs []repo
 	}
 	m := newMerge(l.r, def.Entity.ID)
 	l.filter, l.matchesAll = nil, l.showsAll // permissions are checked again, so that no cache can disclose a record
+	l.hits = slices.Grow(l.hits, len(ids))
 	for _, id := range ids {
 		m.key = RecordKey{def.Entity.ID, id}
 		m.inOverlay = m.hasOverlay && l.r.overlay.hasOverlay(m.key)

@@ -53,6 +53,7 @@ func Subscribe(ctx context.Context, c *app.Call, in ChangesInput) (*Subscription
 // Events converts changes to events, without those that the caller may not see. The error is [ErrPermissionsChanged] or
 // a read error, and comes with the events that precede it.
 func (s *Subscription) Events(rd *app.Reader, changes []crm.Change) (events []*api.ChangeEvent, err error) {
+	events = make([]*api.ChangeEvent, 0, len(changes))
 	for _, c := range changes {
 		if !s.includes(c.Entity) {
 			continue

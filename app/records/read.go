@@ -148,7 +148,7 @@ func List(rd *app.Reader, in ListInput) (app.JSON[api.RecordList], error) {
 	if err != nil {
 		return nil, err
 	}
-	l.Fields = enc.FieldsToRead(e)
+	l.Fields, l.Transient = enc.FieldsToRead(e), true
 	items := itemWriter{enc: enc, entity: e, out: append(rd.Buffer, `{"items":[`...)}
 	if in.Per != "" {
 		err := listPerChoice(rd, l, in.Per, in.Filter, find, &items)

@@ -28,6 +28,8 @@ type List struct {
 	// Fields, if not nil, lists the fields that the caller will read. The records may lack any other, so they
 	// must not be used for edits or permission checks.
 	Fields []*crm.Field
+	// Transient promises that the caller is done with each record when it receives the next, which may reuse its memory.
+	Transient bool
 }
 
 // PageSize returns Limit capped at MaxLimit, or DefaultLimit if Limit is not positive.

@@ -68,6 +68,9 @@ func (d *dim) groupsByLocalDay() bool { return d.bucket != Exact && d.col.path.K
 
 func (d *dim) buildLookup(lo int64, n int) {
 	d.lookupMin, d.lookup = lo, make([]uint32, n)
+	if d.bucket == Day {
+		d.values = slices.Grow(d.values, n)
+	}
 	if d.groupsByLocalDay() {
 		d.days = d.calendar.dayStarts(lo, n+1)
 	}

@@ -274,9 +274,14 @@ func (l *Log) append(e *Entry) (int64, error) {
 	return l.appendOne(e)
 }
 
+// linePool holds buffers for lines. That of a list names hundreds of records.
+var linePool = sync.Pool{New: func() any { return new([]byte) }}
+
 func (l *Log) appendOne(e *Entry) (int64, error) {
-	var buf [1 << 10]byte
-	h := leafHash(e.AppendLine(append(buf[:0], 0)))
+	line := linePool.Get().(*[]byte)
+	*line = e.AppendLine(append((*line)[:0], 0))
+	h := leafHash(*line)
+	linePool.Put(line)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now() // monotonic, unlike cfg.Now, which may jump

@@ -108,7 +108,7 @@ type responseBuffer struct {
 var responseBuffers = sync.Pool{New: func() any { return &responseBuffer{body: make([]byte, 0, 4<<10)} }}
 
 // maxPooledBody is the capacity, in bytes, of the largest body buffer that is reused.
-const maxPooledBody = 64 << 10
+const maxPooledBody = 512 << 10
 
 func (p *responseBuffer) release() {
 	p.headers = headerBlock{p.headers.text[:0], p.headers.names[:0], p.headers.valueEnds[:0]}

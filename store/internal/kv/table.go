@@ -32,13 +32,11 @@ type Table struct {
 
 // openTable returns the table for b, which is bbolt's part of the bucket and may be nil.
 func (t *Tx) openTable(path Path, b *bolt.Bucket) *Table {
-	var open *Table
-	if t.preallocUsed < len(t.prealloc) {
-		open = &t.prealloc[t.preallocUsed]
-		t.preallocUsed++
-	} else {
-		open = new(Table)
+	if len(t.spareTables) == 0 {
+		t.spareTables = make([]Table, 2) // a top-level bucket and one inside it
 	}
+	open := &t.spareTables[0]
+	t.spareTables = t.spareTables[1:]
 	open.t, open.path, open.bolt, open.packed = t, path, b, t.f.format.isPacked(path.Top)
 	if t.snapshot == nil {
 		return open

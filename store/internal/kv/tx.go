@@ -14,18 +14,17 @@ var ErrNotWritable = berrors.ErrTxNotWritable
 
 // A Tx is a transaction. It sees a snapshot from its start and its own writes, and belongs to one goroutine.
 type Tx struct {
-	f            *File
-	bolt         *bolt.Tx // read-only if there is a snapshot
-	writable     bool
-	id           int       // number of the last commit that the transaction sees or, if it is writable, of its own
-	snapshot     *snapshot // the buffers on top of bolt; nil without a write-ahead log, and after BeginDirect
-	draft        *draft    // the writes of a writable transaction that has a snapshot
-	logErr       error     // why draft cannot be committed
-	topBuckets   []*Table  // the few top-level buckets opened so far
-	prealloc     [4]Table  // preallocated tables, enough for most transactions
-	preallocUsed int       // number of preallocated tables in use
-	done         bool
-	copyable     bool // the bbolt transaction holds everything; see BeginCopy
+	f           *File
+	bolt        *bolt.Tx // read-only if there is a snapshot
+	writable    bool
+	id          int       // number of the last commit that the transaction sees or, if it is writable, of its own
+	snapshot    *snapshot // the buffers on top of bolt; nil without a write-ahead log, and after BeginDirect
+	draft       *draft    // the writes of a writable transaction that has a snapshot
+	logErr      error     // why draft cannot be committed
+	topBuckets  []*Table  // the few top-level buckets opened so far
+	spareTables []Table   // allocated but not yet in use; many reads are served from caches and open none
+	done        bool
+	copyable    bool // the bbolt transaction holds everything; see BeginCopy
 
 	readerCount *atomic.Int64 // counter of open read transactions, to decrement when this one ends; see readTxTracker
 }
@@ -35,7 +34,7 @@ type Tx struct {
 func (f *File) Begin(writable bool) (*Tx, error) { return f.begin(writable, false) }
 
 func (f *File) begin(writable, direct bool) (*Tx, error) {
-	t := &Tx{f: f, writable: writable, topBuckets: make([]*Table, 0, 4)}
+	t := &Tx{f: f, writable: writable}
 	opened := false
 	if writable {
 		f.waiting.Add(1)
@@ -250,6 +249,9 @@ func (t *Tx) Table(name string) *Table {
 		panic(missingBucket(name))
 	}
 	open := t.openTable(Path{Top: name}, stored)
+	if t.topBuckets == nil {
+		t.topBuckets = make([]*Table, 0, 4)
+	}
 	t.topBuckets = append(t.topBuckets, open)
 	return open
 }
