@@ -27,7 +27,7 @@ const (
 	busyWindow         = 15 * time.Second
 	maxBusyTimes       = 40
 	recordsPerBusyTime = 4
-	maxBusyRecords     = 16 // per refresh
+	maxBusyRecords     = 32 // per refresh
 )
 
 const (

@@ -2,6 +2,7 @@ package concurrency
 
 import (
 	"context"
+	"runtime"
 	"time"
 )
 
@@ -20,6 +21,25 @@ type Pace struct{ owed time.Duration }
 func (p *Pace) Rest(ctx context.Context, worked time.Duration) {
 	if p.owed += restPerWork * worked; p.owed >= minRest {
 		Sleep(ctx, min(p.owed, maxRest))
+		AwaitIdle(ctx)
 		p.owed = 0
+	}
+}
+
+// The timing of AwaitIdle.
+const (
+	idleDelay   = 200 * time.Microsecond // a goroutine that yields for less found no other ready to run
+	idleRetry   = 40 * time.Millisecond
+	maxIdleWait = 400 * time.Millisecond // longer than a garbage collection
+)
+
+// AwaitIdle delays work that nobody is waiting for while other goroutines are ready to run, for up to about 400 ms or
+// until ctx ends.
+func AwaitIdle(ctx context.Context) {
+	for start := time.Now(); time.Since(start) < maxIdleWait; {
+		yielded := time.Now()
+		if runtime.Gosched(); time.Since(yielded) < idleDelay || !Sleep(ctx, idleRetry) {
+			return
+		}
 	}
 }

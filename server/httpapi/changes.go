@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 )
 
 const mediaEventStream = "text/event-stream"
@@ -29,13 +30,14 @@ const eventBatchBytes = 16 << 10
 
 // The rate of a streamPacer.
 const (
-	eventBatchesPerSecond = 500 // or one for each stream, if that is more
+	eventBatchesPerSecond = 250                    // or one for every two streams, if that is more
+	crowdedDelay          = 100 * time.Millisecond // after such a wait for a turn, requests go first
 	eventBatchBurst       = 16
 )
 
 // A streamPacer lets a node's change streams take turns. Every change goes to every stream, and checking the caller's
 // credentials and writing to the connection cost more than many events. A stream therefore sends all changes that arrive
-// before its turn as one batch. It waits at most 2 ms for each open stream, and about a second in all.
+// before its turn as one batch. It waits at most 4 ms for each open stream, and about two seconds in all.
 type streamPacer struct {
 	turns *rate.Limiter
 
@@ -52,13 +54,18 @@ func (p *streamPacer) add(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.streams += n
-	p.turns.SetLimit(rate.Limit(max(eventBatchesPerSecond, p.streams)))
+	p.turns.SetLimit(rate.Limit(max(eventBatchesPerSecond, p.streams/2)))
 }
 
 // batch waits for a turn, and returns first with the changes that have arrived by then. The error is that of ctx.
 func (p *streamPacer) batch(ctx context.Context, first crm.Change, rest <-chan crm.Change) ([]crm.Change, error) {
-	if err := p.turns.Wait(ctx); err != nil {
-		return nil, err
+	if delay := p.turns.Reserve().Delay(); delay > 0 {
+		if !concurrency.Sleep(ctx, delay) {
+			return nil, ctx.Err()
+		}
+		if delay > crowdedDelay {
+			concurrency.AwaitIdle(ctx)
+		}
 	}
 	waiting := len(rest)
 	changes := append(make([]crm.Change, 0, 1+waiting), first)

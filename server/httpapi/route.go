@@ -68,6 +68,7 @@ const (
 	parsesUpload       // reads an import file; see concurrencyLimits
 	scansEntity        // may examine every record of an entity, so it is limited like a report
 	longPoll           // waits for changes, so it is limited like an event stream
+	polled             // pages request it in the background, so other requests go first
 	operatesMasters    // in a hosted organization, only the provider may use it
 )
 

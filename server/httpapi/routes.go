@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"sync/atomic"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
@@ -101,7 +100,7 @@ func (s *Server) recordRoutes() []route {
 		newRoute("GET /api/v1/notifications", "list_notifications", staff, app.AuditRead,
 			handleRead("agenda", notifications.List), "List your notifications, newest first"),
 		newRoute("GET /api/v1/notifications/count", "count_notifications", staff, app.AuditRead,
-			handleRead("agenda", notifications.Count), "Count your unread notifications"),
+			handleRead("agenda", notifications.Count), "Count your unread notifications", polled),
 		newRoute("POST /api/v1/notifications/read", "mark_notifications_read", staff, app.AuditEdit,
 			handleCall(notifications.MarkRead), "Mark notifications as read"),
 		newRoute("GET /api/v1/updates", "list_updates", staff, app.AuditRead,
@@ -309,32 +308,30 @@ func mediaTypes(byFormat map[string]string) []string {
 }
 
 // cachedBySchema returns a use case whose result, of type T, depends only on the caller's schema. It
-// caches the last result, because schemas rarely change.
+// caches the result on that schema.
 func cachedBySchema[T any](build func(*crm.Schema) any) func(*app.Reader, app.None) (app.JSON[T], error) {
 	type document struct {
-		schema *crm.Schema
-		body   []byte
-		etag   string // not the schema version, which ignores the names of settings
+		body []byte
+		etag string // not the schema version, which ignores roles and the names of settings
+		err  error
 	}
-	var last atomic.Pointer[document]
+	key := new(document)
+	encode := func(schema *crm.Schema) any {
+		body, err := json.Marshal(build(schema))
+		hash := fnv.New64a()
+		hash.Write(body)
+		return &document{body, "s" + strconv.FormatUint(hash.Sum64(), 36), err}
+	}
 	return func(rd *app.Reader, _ app.None) (app.JSON[T], error) {
-		d, schema := last.Load(), rd.Schema()
+		schema := rd.Schema()
 		if access.IsCustomer(rd.Caller.Actor) { // the options would reveal the terms that other customers get
 			schema = schema.WithSettings(nil)
 		}
-		if d == nil || d.schema != schema {
-			body, err := json.Marshal(build(schema))
-			if err != nil {
-				return nil, err
-			}
-			hash := fnv.New64a()
-			hash.Write(body)
-			d = &document{schema, body, "s" + strconv.FormatUint(hash.Sum64(), 36)}
-			last.Store(d)
+		d := schema.Compiled(key, encode).(*document)
+		if d.err != nil {
+			return nil, d.err
 		}
-		if !rd.Restricted() { // restricted users get no ETag: they see different parts of the same schema version
-			rd.ETag = d.etag
-		}
+		rd.ETag = d.etag
 		return append(rd.Buffer, d.body...), nil
 	}
 }

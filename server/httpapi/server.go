@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/tunnel"
 )
 
@@ -270,6 +271,9 @@ func (s *Server) serve(x *exchange) error {
 		x.releaseProcessor = releaseProcessor
 		if x.call.IdempotencyKey, err = idempotencyKey(rt, r); err != nil { // hashes the body, so a refused request must not get here
 			return err
+		}
+		if rt.has(polled) {
+			concurrency.AwaitIdle(x.ctx())
 		}
 		if takesTurns(rt, x.call.Consistency) {
 			endTurn, err := s.concurrency.reads.Take(x.ctx())

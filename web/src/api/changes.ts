@@ -85,7 +85,7 @@ export const refreshDelayMs = 250;
 
 export const msSince = (time: number) => Math.abs(Date.now() - time);
 
-// busy.times has the latest 40 times at which up to four records changed. One refresh adds at most four times, so that
+// busy.times has the latest 40 times at which up to four records changed. One refresh adds at most eight times, so that
 // a single large edit does not make the office busy.
 export const busy = { times: [] as number[] };
 

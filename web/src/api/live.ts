@@ -131,7 +131,7 @@ export function createRefresher(signal: AbortSignal): (streamEvent: StreamEvent)
     const due = cache.getAll().filter(isDue);
     queryClient.invalidateQueries({ predicate: (q) => due.includes(q) });
     const records = [...changes.values()].reduce((n, { ids }) => n + ids.size, 0);
-    for (let n = 0; n < Math.min(records, 16); n += 4) busy.times = [...busy.times.slice(-39), Date.now()];
+    for (let n = 0; n < Math.min(records, 32); n += 4) busy.times = [...busy.times.slice(-39), Date.now()];
     changes.clear();
     missedAt = 0;
   };
