@@ -69,7 +69,7 @@ func fullOptions() options {
 		links:          allLinks(),
 		linkWork:       clustertest.LinkTrial{Records: 20_000, Edits: 5000, FileBytes: 10e6},
 		idleLink:       3 * time.Hour,
-		workday:        workdayOptions{users: []int{50, 125, 250, 500, 1000, 2000}, duration: time.Minute, interval: 10 * time.Second},
+		workday:        workdayOptions{users: []int{250, 500, 1000, 2000}, duration: time.Minute, interval: 10 * time.Second},
 	}
 }
 
