@@ -131,3 +131,14 @@ test("the status is polled rarely only while all is well", () => {
   expect(seconds({ connected: false, sync: { state: "offline" } })).toBe(5);
   expect(seconds({ connected: false, sync: { state: "up_to_date" } })).toBe(1);
 });
+
+test("changes that arrive in rare, large batches also make the office busy", async () => {
+  const onEvent = startRefresher();
+  const list = await observe(["list", "lead"]);
+  for (let batch = 0; batch < 30; batch++) {
+    if (batch === 10) list.mockClear();
+    for (let n = 0; n < 40; n++) onEvent({ entity: "lead", id: `${batch}.${n}` });
+    await vi.advanceTimersByTimeAsync(2_000);
+  }
+  expect(list.mock.calls.length).toBe(4);
+});
