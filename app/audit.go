@@ -346,7 +346,8 @@ var alertCodes = map[anomaly.Action]crm.Code{anomaly.Alert: codeAccessAnomaly, a
 // enforceQuota counts the records of an entry against the caller's hourly quota. If the quota is exceeded,
 // it marks the entry as denied and returns the error.
 func (c *Call) enforceQuota(e *audit.Entry, export bool) error {
-	err := c.App.checkQuota(anomaly.Access{Actor: c.Actor, At: e.Time, Addr: c.Address, AuthenticatedAt: c.AuthenticatedAt, Export: export, Records: e.Records})
+	err := c.App.checkQuota(anomaly.Access{Actor: c.Actor, At: e.Time, Addr: c.Address, AuthenticatedAt: c.AuthenticatedAt,
+		Export: export, Admitted: c.auditState.admitted, Records: e.Records})
 	if c.auditState.admitted {
 		err = nil
 	}
@@ -369,7 +370,8 @@ func (a *App) checkQuota(read anomaly.Access) error {
 	switch end := finding.Until.Format("15:04 UTC"); finding.Action {
 	case anomaly.StepUp:
 		message := "you have viewed an unusually large number of records this hour: " +
-			"sign in again to continue, wait until " + end + ", or contact an administrator"
+			"sign in again to continue, wait until " + end + ", or contact an administrator; " +
+			"if you view many more, reading is blocked until then"
 		return &crm.Error{Code: CodeStepUp, Item: read.Actor, Message: message}
 	case anomaly.Block:
 		message := "you have exceeded the hourly read quota: try again at " + end + ", or contact an administrator"

@@ -93,7 +93,7 @@ func (n *Node) loadAccessHistory(ctx context.Context) error {
 		// Count only successful exports and HTTP requests. Edits have separate entries.
 		export := entry.Kind == app.KindExport
 		if entry.Outcome == "" && (export || strings.Contains(entry.Route, " /")) {
-			history.Observe(anomaly.Access{Actor: entry.Actor, At: entry.Time, Export: export, Records: entry.Records})
+			history.Observe(anomaly.Access{Actor: entry.Actor, At: entry.Time, Export: export, Admitted: true, Records: entry.Records})
 		}
 	}
 	n.anomalyDetector.Merge(history)

@@ -35,6 +35,7 @@ type Access struct {
 	AuthenticatedAt time.Time // when the actor last authenticated; zero if never
 	Export          bool      // the records are being exported to a file
 	Planned         bool      // the export has yet to start, so its records do not count if it is denied
+	Admitted        bool      // the records are disclosed whatever the finding, so they always count
 	Records         []audit.Record
 }
 
@@ -79,8 +80,8 @@ type tally struct {
 	exempt         int       // the record count when an administrator last unblocked the actor; subtracted before comparing with the quota
 }
 
-// Observe counts an access and returns the action to take. The records of a denied response are counted
-// too. Counting stops once the actor is blocked.
+// Observe counts an access and returns the action to take. A response that is denied with StepUp discloses
+// nothing, and is not counted. One that causes a block is, so that the block lasts. Counting stops there.
 func (d *Detector) Observe(access Access) Finding {
 	quota := d.policy.quota(access.Actor, access.Export)
 	if quota == 0 || len(access.Records) == 0 {
@@ -90,18 +91,22 @@ func (d *Detector) Observe(access Access) Finding {
 	defer d.mu.Unlock()
 	a := d.actorAt(access.Actor, access.At)
 	a.recordNetwork(access.Addr)
-	var before recordSet
-	if access.Planned {
-		before = recordSet{slices.Clone(a.exported.slots), a.exported.n}
+	t := &a.viewed
+	if access.Export {
+		t = &a.exported
 	}
-	t := a.count(access, quota)
+	var before recordSet
+	if t.awaitsStepUp(access) || t.n-t.exempt+len(access.Records) > stepUpLimit(quota) { // it may be denied
+		before = recordSet{slices.Clone(t.slots), t.n}
+	}
+	t.count(access, quota)
 	f := Finding{Action: t.evaluate(access, quota, a.unusualTimeOrNetwork), Until: time.Unix((a.hour+1)*3600, 0).UTC()}
 	if f.Action > t.reportedAction {
 		t.reportedAction, f.New = f.Action, true
 		f.Message = t.describe(access, quota, a.unusualTimeOrNetwork)
 	}
-	if access.Planned && f.Action >= StepUp {
-		a.exported.recordSet = before
+	if f.Action == StepUp && !access.Admitted || f.Action == Block && access.Planned {
+		t.recordSet = before
 	}
 	return f
 }
@@ -147,7 +152,7 @@ func (d *Detector) Usages(now time.Time) []Usage {
 	defer d.mu.Unlock()
 	var out []Usage
 	for name, a := range d.actors {
-		if a.hour == now.Unix()/3600 && (a.viewed.n+a.exported.n > 0 || a.exported.reportedAction != Allow) {
+		if a.hour == now.Unix()/3600 && (a.viewed.n+a.exported.n > 0 || max(a.viewed.reportedAction, a.exported.reportedAction) != Allow) {
 			out = append(out, Usage{
 				Actor:            name,
 				Viewed:           a.viewed.n,
@@ -218,18 +223,22 @@ func (a *actor) recordNetwork(addr string) {
 }
 
 // count adds the records to the actor's tally, stopping once the actor is blocked.
-func (a *actor) count(access Access, quota int) *tally {
-	t := &a.viewed
-	if access.Export {
-		t = &a.exported
-	}
+func (t *tally) count(access Access, quota int) {
 	for _, r := range access.Records {
 		if t.n-t.exempt > 2*quota {
 			break
 		}
 		t.add(r)
 	}
-	return t
+}
+
+// stepUpLimit returns the number of records above which the actor must re-authenticate.
+func stepUpLimit(quota int) int { return quota + quota/2 }
+
+// awaitsStepUp reports whether an unanswered challenge denies the access. It denies every view, whereas a smaller
+// export may follow a refused one.
+func (t *tally) awaitsStepUp(access Access) bool {
+	return !access.Export && access.AuthenticatedAt.Before(t.challengedAt)
 }
 
 func (t *tally) evaluate(access Access, quota int, unusualTimeOrNetwork bool) Action {
@@ -237,7 +246,7 @@ func (t *tally) evaluate(access Access, quota int, unusualTimeOrNetwork bool) Ac
 	switch {
 	case n > 2*quota:
 		return Block
-	case n > quota+quota/2:
+	case n > stepUpLimit(quota), t.awaitsStepUp(access):
 		if t.challengedAt.IsZero() {
 			t.challengedAt = access.At
 		}

@@ -35,7 +35,7 @@ func TestDetector_Observe(t *testing.T) {
 		want   Action
 		new    bool
 	}
-	reauthenticated := access("ana@x.org", at.Add(8*time.Minute), 151, 10)
+	reauthenticated := access("ana@x.org", at.Add(8*time.Minute), 102, 60) // repeats the denied read
 	reauthenticated.AuthenticatedAt = at.Add(7 * time.Minute)
 	export := access("ana@x.org", at, 0, 900)
 	export.Export = true
@@ -168,4 +168,26 @@ func TestDetector_CountsSimilarIDs(t *testing.T) {
 	if n := testing.AllocsPerRun(10, func() { d.Observe(Access{Actor: similar.Actor, At: monday, Records: similar.Records}) }); n >= 10 {
 		t.Errorf("got %v allocations for 10 records", n)
 	}
+}
+
+func TestDetector_StepUpCountsOnlyDisclosedRecords(t *testing.T) {
+	d := New(Policy{Records: 100})
+	check := func(a Access, want Action, viewed int) {
+		t.Helper()
+		if f, n := d.Observe(a), d.Usages(monday)[0].Viewed; f.Action != want || n != viewed {
+			t.Fatalf("got %v with %d records, want %v with %d", f.Action, n, want, viewed)
+		}
+	}
+	check(access("ana@x.org", monday, 0, 140), Alert, 140)
+	for i := range 5 {
+		check(access("ana@x.org", monday, 140+40*i, 40), StepUp, 140)
+	}
+	check(access("ana@x.org", monday, 0, 1), StepUp, 140) // a small read does not avoid the challenge
+	replayed := access("ana@x.org", monday, 140, 20)
+	replayed.Admitted = true
+	check(replayed, StepUp, 160)
+	confirmed := access("ana@x.org", monday, 160, 40)
+	confirmed.AuthenticatedAt = monday
+	check(confirmed, Alert, 200)
+	check(access("ana@x.org", monday, 200, 1), Block, 201)
 }
