@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 
@@ -19,6 +20,9 @@ type Export struct {
 	Format string // csv, xlsx, parquet, jsonl, vcard, vcard3 or ical; "" is csv
 	Raw    bool   // CSV only: do not escape text that a spreadsheet would treat as a formula
 	Reason string // the reason for including encrypted fields; "" omits them
+
+	// OnLeftOut, if not nil, receives a sentence if the file lacks records that the caller may read but not export.
+	OnLeftOut func(note string)
 }
 
 // ArchiveOptions select the content of a complete archive.
@@ -40,8 +44,11 @@ func (e Exports) Records(ctx context.Context, entity string, x Export, w io.Writ
 	if x.Raw {
 		q.Set("raw", "true")
 	}
-	trailer, err := e.export(ctx, request{anyNode: true, query: q, header: x.header()}, x.Reason, w)
-	if n := trailer.Get(api.HeaderUnreadable); n != "" {
+	header, err := e.export(ctx, request{anyNode: true, query: q, header: x.header()}, x.Reason, w)
+	if note := header.Get(api.HeaderLeftOut); note != "" && x.OnLeftOut != nil {
+		x.OnLeftOut(note)
+	}
+	if n := header.Get(api.HeaderUnreadable); n != "" {
 		message := "the file is complete, but " + n + " encrypted values could not be decrypted " +
 			"and appear as " + api.UnreadableCell + "; enter them again"
 		return &crm.Error{Code: api.CodeUnreadable, Op: "export", Item: entity, Message: message}
@@ -54,11 +61,12 @@ func (e Exports) Records(ctx context.Context, entity string, x Export, w io.Writ
 func (e Exports) Archive(ctx context.Context, o ArchiveOptions, w io.Writer) (leftOut []string, err error) {
 	q := url.Values{}
 	setParam(q, "territory", o.Territory)
-	trailer, err := e.export(ctx, request{query: q}, o.Reason, w)
-	return trailer.Values(api.HeaderLeftOut), err
+	header, err := e.export(ctx, request{query: q}, o.Reason, w)
+	return header.Values(api.HeaderLeftOut), err
 }
 
-func (e Exports) export(ctx context.Context, q request, reason string, w io.Writer) (trailer http.Header, err error) {
+// export copies a download to w, and returns its headers together with its trailers.
+func (e Exports) export(ctx context.Context, q request, reason string, w io.Writer) (http.Header, error) {
 	if q.method, q.path = "GET", path("export"); reason != "" {
 		q.query.Set("reveal", "true")
 		if q.header = q.header.Clone(); q.header == nil {
@@ -78,5 +86,6 @@ func (e Exports) export(ctx context.Context, q request, reason string, w io.Writ
 		}
 		return nil, &crm.Error{Code: code, Op: "export", Item: e.c.BaseURL, Message: "the download was interrupted, so the file is incomplete", Err: err}
 	}
-	return resp.Trailer, nil
+	maps.Copy(resp.Header, resp.Trailer)
+	return resp.Header, nil
 }

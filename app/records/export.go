@@ -50,7 +50,8 @@ type ExportInput struct {
 // values.
 type Export struct {
 	MediaType        string
-	UnreadableValues int // number of encrypted values so far that were corrupt or whose keys this node lacks
+	UnreadableValues int    // number of encrypted values so far that were corrupt or whose keys this node lacks
+	LeftOut          string // a sentence that says which readable records the file lacks; "" if none
 
 	call   *app.Call
 	reveal bool
@@ -76,12 +77,38 @@ func NewExport(ctx context.Context, c *app.Call, in ExportInput) (*Export, error
 		if err := x.prepare(rd, in); err != nil {
 			return err
 		}
+		if err := x.findLeftOut(rd); err != nil {
+			return err
+		}
 		return x.plan(rd, in, planned)
 	})
 	if err != nil {
 		return nil, err
 	}
 	return x, planned.Admit()
+}
+
+// findLeftOut sets LeftOut if the selection has a record that the caller may read but not export.
+func (x *Export) findLeftOut(rd *app.Reader) error {
+	exportable, err := app.ExportReader(rd.Reader, x.list.Entity)
+	if err != nil || exportable.ShowsAll(x.list.Entity.ID) {
+		return err
+	}
+	check := func(rec *crm.Record) error {
+		if allowed, err := exportable.Record(rec.Entity, rec.ID); allowed != nil || err != nil {
+			return err
+		}
+		x.LeftOut = "The file leaves out records that your role may view but not export."
+		return store.ErrPageFull
+	}
+	list := x.list
+	list.Sort = nil
+	for {
+		page, err := rd.ListFunc(list, check)
+		if list.Cursor = page.Next; page.Next == "" || x.LeftOut != "" || err != nil {
+			return err
+		}
+	}
 }
 
 // plan lists the records that the export will disclose, including those whose titles it has.

@@ -62,5 +62,5 @@ type DroppedColumn struct {
 	Rows   int    `json:"rows"` // rows in which it has a value
 }
 
-// HeaderLeftOut is the trailer that ends the download of a complete archive. Each value says what the archive lacks.
+// HeaderLeftOut says in each value what an export lacks. It is a trailer for the complete archive, otherwise a header.
 const HeaderLeftOut = "Tradepost-Left-Out"

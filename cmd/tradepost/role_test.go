@@ -10,6 +10,24 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
+func TestExportReportsLeftOutRecords(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	mustRun(t, d, "role", "set", "interns", "account", "--read", "all", "--create", "all", "--export", "own")
+	mustRun(t, d, "user", "add", "ana@example.com", "--name", "Ana Reis", "--role", "interns")
+	token := filepath.Join(t.TempDir(), "ana.token")
+	must(t, os.WriteFile(token, []byte(mustRun(t, d, "user", "token", "ana@example.com")), 0o600))
+	mustRun(t, d, "record", "create", "account", "name=Acme", "--token-file", token)
+	mustRun(t, d, "record", "create", "account", "name=Globex")
+	for filter, want := range map[string]bool{`name != "Initech"`: true, `name == "Acme"`: false} {
+		r := tradepost(t, d, "", "export", "account", "--filter", filter, "--token-file", token)
+		wantContains(t, r.stdout, "Acme")
+		if r.code != cli.ExitOK || strings.Contains(r.stdout, "Globex") || strings.Contains(r.stderr, "leaves out") != want {
+			t.Errorf("%s: exit %d, want a note: %v\n%s%s", filter, r.code, want, r.stdout, r.stderr)
+		}
+	}
+}
+
 // TestRoleLifecycle creates a role, checks its effect on a user, and then deactivates the user.
 func TestRoleLifecycle(t *testing.T) {
 	t.Parallel()

@@ -92,6 +92,9 @@ func exportRecords(x *exchange, in exportInput) error {
 	if err != nil {
 		return err
 	}
+	if file.LeftOut != "" {
+		x.Header().Set(api.HeaderLeftOut, file.LeftOut)
+	}
 	if in.Reveal {
 		x.Header().Set("Trailer", api.HeaderUnreadable)
 	}

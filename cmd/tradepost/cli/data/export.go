@@ -81,6 +81,7 @@ an administrator and a master. With --territory, it has one territory and the sh
 		if err != nil {
 			return err
 		}
+		options.OnLeftOut = func(note string) { fmt.Fprintln(c.Stderr, note) }
 		w := bufio.NewWriterSize(c.Stdout, 64<<10)
 		err = api.Exports().Records(cmd.Context(), args[0], options, w)
 		return cmp.Or(err, w.Flush())
