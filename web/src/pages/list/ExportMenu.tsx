@@ -27,9 +27,15 @@ export function ExportMenu({ query, name, selected }: Props) {
       throw new Error(i18n.t("Select up to {max} records, or filter the list and select all.", { max: maxSelected }));
     const filter = n > 0 ? `id in ${JSON.stringify(selected)}` : query.filter;
     const fields = ["id", query.fields].filter(Boolean).join(","); // an import of the file matches records by ID
-    await api
-      .getResponse("/export", { query: { ...query, fields, filter, format, titles: true } })
-      .then(saveAs(`${name}.${format}`));
+    const response = await api.getResponse("/export", { query: { ...query, fields, filter, format, titles: true } });
+    await saveAs(`${name}.${format}`)(response);
+    if (response.headers.has("Tradepost-Left-Out"))
+      (await import("@mantine/notifications")).notifications.show({
+        color: "orange",
+        message: i18n.t("The file leaves out records that your role may view but not export."),
+        closeButtonProps: { "aria-label": i18n.t("Close") },
+        autoClose: false,
+      });
   });
   return (
     <>
