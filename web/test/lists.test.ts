@@ -53,6 +53,18 @@ test("End moves to the last row of a list, and an export includes record titles"
   const focusedRowIndex = () => page.evaluate(() => document.activeElement?.closest("tr")?.ariaRowIndex);
   await expect.poll(focusedRowIndex).toBe(`${rows}`);
 
+  await page.route(/offset=/, (route) =>
+    route.fulfill({ status: 429, json: { code: "read_quota_exceeded", detail: "quota" } }),
+  );
+  await page.reload();
+  await page.getByText(/\d records/).waitFor();
+  await table.getByRole("link").first().press("End");
+  await page.getByText("Could not load the list").waitFor();
+  await page.unroute(/offset=/);
+  await page.getByRole("button", { name: "Try again" }).click();
+  await page.getByText("Could not load the list").waitFor({ state: "detached" });
+  await table.locator(`tr[aria-rowindex="${rows}"]`).getByRole("link").first().waitFor();
+
   await page.getByRole("button", { name: "Export" }).click();
   const [file] = await Promise.all([
     page.waitForEvent("download"),

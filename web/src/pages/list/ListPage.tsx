@@ -5,7 +5,7 @@ import { Link, useParams } from "@tanstack/react-router";
 import { Suspense, useMemo } from "react";
 import { useCanImport, useSession } from "../../api/currentUser";
 import { useEntity, useSchema } from "../../api/hooks";
-import { useRows } from "../../api/lists";
+import { useRows } from "../../api/rows";
 import { useTotals } from "../../api/totals";
 import type { Entity, Schema } from "../../api/types";
 import { Deferred } from "../../ui/Deferred";
@@ -115,7 +115,7 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
   ];
   const queryFields = new Set([...columnNames, ...fieldsByName(availableFields, otherNames).map((f) => f.name)]);
   const query = { entity: entity.name, filter, sort, fields: [...queryFields].join(",") };
-  const { first: records, count, counted, rows } = useRows(query);
+  const { first: records, count, counted, failed, rows } = useRows(query);
   const selection = useSelection(rows.items, filter, records.isPlaceholderData);
   const isTable = !boardField && !mapField && !groupField && !isNarrowScreen;
   const [preview, setPreview] = usePreview(rows, isTable ? `${filter} ${sort}` : undefined);
@@ -284,6 +284,11 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
         </Suspense>
       )}
       <SelectionBar entity={entity} filter={filter} selection={selection} count={counted ? count : undefined} />
+      {failed[0] && !records.error && (
+        <div>
+          <ListError error={failed[0].error} onRetry={() => Promise.all(failed.map((page) => page.refetch()))} />
+        </div>
+      )}
       <div className={classes.content}>
         <Suspense fallback={loading}>{content()}</Suspense>
         <Suspense>

@@ -3,12 +3,12 @@ import { Checkbox } from "@mantine/core";
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { type CSSProperties, useCallback, useEffect, useRef } from "react";
 import { useBookmarked } from "../../api/bookmarks";
-import type { Rows } from "../../api/lists";
+import type { Rows } from "../../api/rows";
 import { isAdditive, useListTotals } from "../../api/totals";
 import type { Entity, Field } from "../../api/types";
 import { useDensity } from "../../shell/preferences";
 import { pluralOf } from "../../ui/labels";
-import { columnLabel, defaultWidthOf } from "./columns";
+import { columnLabel, defaultWidthOf, totalWidthOf } from "./columns";
 import { HeaderCell } from "./HeaderCell";
 import classes from "./list.module.css";
 import { LoadingRow, Row, TotalsRow } from "./Row";
@@ -16,7 +16,7 @@ import type { Selection } from "./selection";
 import { useCellNavigation } from "./useCellNavigation";
 
 const checkboxWidth = 36; // pixels; must match the style sheet
-const prefetchRows = 30; // rows prefetched above and below the viewport
+const prefetchRows = 10; // rows prefetched above and below the viewport
 const fetchDelayMs = 60; // milliseconds that rows must stay in view before they are fetched
 const maxHeight = 32_000_000; // pixels; browsers cannot render a much taller element
 
@@ -92,7 +92,8 @@ export function RecordTable({
     if (previewed !== undefined) rows.scrollToIndex(previewed);
   }, [previewed, rows]);
   const allChecked = everything || (items.size > 0 && selected.size === items.size);
-  const width = (f: Field) => widths[f.name] ?? defaultWidthOf(f, f === fields[0]);
+  const totalWidth = (f: Field) => totalWidthOf(totals?.grandTotal.sums[summed.indexOf(f)] ?? []);
+  const width = (f: Field) => widths[f.name] ?? Math.max(defaultWidthOf(f, f === fields[0]), totalWidth(f));
   const bottomSpacerHeight = rows.getTotalSize() - (visible.at(-1)?.end ?? 0);
   return (
     <div className={classes.scroll} ref={scroll} style={{ "--row": `${rowHeight}px` } as CSSProperties}>

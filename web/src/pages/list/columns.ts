@@ -23,6 +23,12 @@ export function defaultWidthOf(field: Field, isFirst: boolean): number {
   return field.target === "user" ? 150 : (widths[field.kind] ?? 170);
 }
 
+// totalWidthOf returns the pixels that the longest of a column's sums needs, with its currency code and decimals.
+export function totalWidthOf(sums: ({ amount: string } | string)[]): number {
+  const digits = sums.map((sum) => Number(typeof sum === "object" ? sum.amount : sum).toFixed(0).length);
+  return 70 + 10 * Math.max(0, ...digits);
+}
+
 // titleColumnFields returns the fields that the first column shows. If that is a title field, it also shows those
 // that have no column, so that a contact appears with the full name.
 export function titleColumnFields(entity: Entity, columns: Field[]): Field[] {

@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useRef, useState } from "react";
-import type { Rows } from "../../api/lists";
+import type { Rows } from "../../api/rows";
 
 // usePreview holds the row that is previewed. It follows the record and not the position, so that an edit elsewhere
 // does not swap the record under a user who is typing a note. It closes when list changes.
