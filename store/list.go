@@ -126,7 +126,6 @@ func (h *hit) dropLargeCopy() {
 
 // collectInOrder collects the first matching records of a plan that yields them in order.
 func (l *lister) collectInOrder(p plan) error {
-	l.hits = slices.Grow(l.hits, min(l.pageSize, 20)+1) // a large page is often nearly empty
 	m := p.newMerge(l)
 	if err := l.skipOffset(m); err != nil {
 		return err
@@ -137,6 +136,9 @@ func (l *lister) collectInOrder(p plan) error {
 			return err
 		}
 		if ok {
+			if l.hits == nil { // many lists are empty, and a large page is often nearly so
+				l.hits = make([]hit, 0, min(l.pageSize, 64)+1)
+			}
 			l.hits = append(l.hits, h)
 		}
 	}

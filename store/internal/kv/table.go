@@ -33,7 +33,7 @@ type Table struct {
 // openTable returns the table for b, which is bbolt's part of the bucket and may be nil.
 func (t *Tx) openTable(path Path, b *bolt.Bucket) *Table {
 	if len(t.spareTables) == 0 {
-		t.spareTables = make([]Table, 2) // a top-level bucket and one inside it
+		t.spareTables = make([]Table, 4)
 	}
 	open := &t.spareTables[0]
 	t.spareTables = t.spareTables[1:]
