@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Paper, SegmentedControl, Skeleton, Stack, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useParams } from "@tanstack/react-router";
-import { useMemo, useState } from "react";
+import { lazy, Suspense, useMemo, useState } from "react";
 import { api } from "../../api/client";
 import { useSchema } from "../../api/hooks";
 import { type ChartType, type SavedReport, useReportResult, useSavedReports } from "../../api/reports";
@@ -15,10 +15,11 @@ import { parseGroups } from "../../ui/report/measures";
 import { displayName } from "../../ui/report/names";
 import { ReportExportMenu } from "../../ui/report/ReportExportMenu";
 import { ReportView } from "../../ui/report/ReportView";
-import { Schedules } from "../../ui/report/Schedules";
 import { useReportDraft } from "./draft";
 import { ReportBuilder } from "./ReportBuilder";
 import { SaveMenu } from "./SaveMenu";
+
+const Schedules = lazy(async () => ({ default: (await import("../../ui/report/Schedules")).Schedules }));
 
 const newReport: SavedReport = {
   id: "",
@@ -74,7 +75,11 @@ function Report({ schema, saved }: { schema: Schema; saved: SavedReport }) {
               request={(query) => api.getResponse("/reports/file", { query: { ...definition, ...query, title: name } })}
               name={name}
             />
-            {saved.id && <Schedules target={{ kind: "report", id: saved.id }} />}
+            {saved.id && (
+              <Suspense>
+                <Schedules target={{ kind: "report", id: saved.id }} />
+              </Suspense>
+            )}
             <SaveMenu schema={schema} saved={saved} draft={draft} changed={changed} />
           </>
         }
