@@ -71,13 +71,6 @@ function ReauthForm({ ended, onSuccess }: { ended: boolean; onSuccess: () => voi
             ? i18n.t("Your session has expired. Your unsaved changes are still here.")
             : i18n.t("For security, confirm your identity to continue.")}
         </Text>
-        {!ended && (
-          <Text size="sm" c="dimmed">
-            {i18n.t(
-              "If you have viewed many records this hour, viewing many more will block reading until the hour ends.",
-            )}
-          </Text>
-        )}
         <TextInput label={i18n.t("Email")} value={email} readOnly autoComplete="username" />
         <PasswordInput
           label={i18n.t("Password")}
