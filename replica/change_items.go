@@ -178,7 +178,7 @@ func (c *change) recordEffects(it *syncproto.Item, old, updated *crm.Record) {
 		c.reapplyAll = c.reapplyAll || e != nil && e.OptionSource
 	}
 	if !c.fullRebase && (old != nil || updated != nil) {
-		c.changedKeys = rebase.AppendChangeKeys(c.changedKeys, c.cfg.Business, c.tx.Schema(), old, updated)
+		c.changedKeys = rebase.AppendChangeKeys(c.changedKeys, c.tx.Schema(), old, updated)
 	}
 }
 

@@ -232,6 +232,32 @@ func TestCost_OfARebaseIsLinear(t *testing.T) {
 	}
 }
 
+// A user's edit reads permissions and linked records by value. That must not make it depend on every change.
+func TestCost_ARebaseSkipsUnrelatedEditsOfUsers(t *testing.T) {
+	x, decisions := openModel(t, 0), 0
+	for i := range 5 {
+		for _, op := range []crm.Op{logCall("account 0").Ops[0], makeOp(fmt.Sprint("opportunity ", i+1), "account 0", "")} {
+			if _, err := x.r.Commit(t.Context(), crm.Request{Actor: modelUser, Intent: "test", Ops: []crm.Op{op}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	x.r.cfg.Business = countingBusiness{x.r.cfg.Business, &decisions}
+	wantDecisions := func(want int, change crm.Op) {
+		t.Helper()
+		x.m.editAt(x.tick().UnixMilli(), change)
+		decisions = 0
+		if err := (&pull{applier: x.r.applier}).handleBatch(x.feed.next()); err != nil || decisions != want {
+			t.Errorf("got %d decisions and error %v, want %d", decisions, err, want)
+		}
+		x.wantSameAsFullRebase(t)
+	}
+	wantDecisions(0, logCall("account 1").Ops[0])
+	x.push(t, 1)
+	wantDecisions(0, makeOp("opportunity 9", "account 1", ""))
+	wantDecisions(9, patch(catalog.User, modelUser, crm.Version{Timeline: 1, Rev: x.m.head()}, text(19, "Ana Silva")))
+}
+
 func TestCost_OfAFeedBatch(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m, synced := newScriptedMaster(t), make(chan string, 1000)

@@ -41,6 +41,7 @@ func TestRebaseAffected_MatchesFullRebase(t *testing.T) {
 		rt.Repeat(map[string]func(*rapid.T){
 			"branch":      x.commitSeveral,
 			"head office": x.editAtMaster,
+			"role":        x.changeRole,
 			"decide":      x.decide,
 			"batch":       x.checked(x.batch),
 			"busy batch":  x.checked(x.busyBatch),
@@ -72,6 +73,11 @@ func newModelFiles(t *testing.T) modelFiles {
 	if o := m.editAt(time.Now().UnixMilli(), modelRules()...); o.Kind != crm.Accepted {
 		t.Fatal(o.Message)
 	}
+	for _, req := range catalog.RoleRequests("setup") {
+		m.edit(req.Ops...)
+	}
+	m.edit(create(catalog.User, modelUser, crm.Input{Field: 18, Value: crm.EmailValue(modelUser)}, text(19, "Ana"), text(21, lisbon),
+		crm.Input{Field: userRoles, Value: crm.ChoicesValue("sales")}))
 	f := modelFiles{dir: t.TempDir(), seq: m.seq, head: m.head()}
 	r, err := Open(modelConfig(f.dir, time.Now))
 	if err != nil {
@@ -249,7 +255,8 @@ func (x *model) commitSeveral(t *rapid.T) {
 
 // commit makes an edit, which the branch may refuse.
 func (x *model) commit(t *rapid.T) {
-	req := crm.Request{Actor: "bea", Intent: "test", Ops: x.ops(t, x.version), Guards: x.guards(t)}
+	actor := rapid.SampledFrom([]string{"bea", modelUser}).Draw(t, "actor")
+	req := crm.Request{Actor: actor, Intent: "test", Ops: x.ops(t, x.version), Guards: x.guards(t)}
 	_, err := x.r.Commit(t.Context(), req)
 	if code := crm.CodeOf(err); err != nil && (code == "" || code == crm.CodeInternal) {
 		t.Fatal(err)
@@ -274,6 +281,11 @@ func (x *model) version(e crm.EntityID, record crm.RecordID) (version crm.Versio
 func (x *model) editAtMaster(t *rapid.T) {
 	ops := x.ops(t, func(crm.EntityID, crm.RecordID) crm.Version { return crm.Version{Timeline: 1, Rev: x.m.head()} })
 	x.m.editAt(x.tick().UnixMilli(), ops...)
+}
+
+func (x *model) changeRole(t *rapid.T) {
+	role := crm.Input{Field: userRoles, Value: crm.ChoicesValue(rapid.SampledFrom([]string{"sales", "manager", "service"}).Draw(t, "role"))}
+	x.m.editAt(x.tick().UnixMilli(), patch(catalog.User, modelUser, crm.Version{Timeline: 1, Rev: x.m.head()}, role))
 }
 
 // decide pushes part of the outbox to the master.
@@ -379,8 +391,11 @@ var (
 )
 
 const (
-	modelUniqueField = crm.FieldID(16)
-	modelSinceField  = crm.FieldID(900)
+	modelUniqueField   = crm.FieldID(16)
+	modelSinceField    = crm.FieldID(900)
+	userRoles          = crm.FieldID(28)
+	opportunityContact = crm.FieldID(20)
+	modelUser          = "ana@example.com" // has the permissions of her role, whereas those of bea are not checked
 )
 
 func entityOf(name string) crm.EntityID { return modelEntity[name[:len(name)-2]] }
@@ -423,7 +438,7 @@ func (x *model) op(t *rapid.T, name string) crm.Op {
 	key := crm.Input{Field: modelUniqueField, Value: crm.TextValue(fmt.Sprint("key ", index.Draw(t, "key")))}
 	op := crm.Op{Kind: crm.OpPatch, Entity: e, Record: id(name)}
 	opNames := []string{
-		"create", "text", "text", "key", "move", "territory", "delete", "restore", "status", "points", "amount", "merge",
+		"create", "text", "text", "key", "move", "territory", "delete", "restore", "status", "points", "amount", "merge", "link",
 	}
 	switch rapid.SampledFrom(opNames).Draw(t, "op") {
 	case "create":
@@ -434,6 +449,9 @@ func (x *model) op(t *rapid.T, name string) crm.Op {
 		return makeOp(name, fmt.Sprint("account ", index.Draw(t, "account")), fmt.Sprint("order ", index.Draw(t, "order")), cells...)
 	case "key":
 		op.Cells = []crm.Input{key}
+	case "link": // not to the parent
+		contact := crm.Input{Field: opportunityContact, Value: crm.LinkValue(id(fmt.Sprint("contact ", index.Draw(t, "contact"))))}
+		return patch(catalog.Opportunity, "opportunity 0", crm.Version{}, contact)
 	case "delete":
 		op.Kind = crm.OpDelete
 	case "merge":

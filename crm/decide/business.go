@@ -44,9 +44,6 @@ type Business interface {
 	// Builtins returns the properties of the catalog's entities and fields.
 	Builtins() crm.Builtins
 
-	// ParentLinks returns the links to the records that a record of the entity belongs to. A replica tracks changes
-	// to these links to find the pending edits that it must decide again.
-	ParentLinks(*crm.Entity) []*crm.Field
 	// TimestampDependencies returns the entities whose creation or update times Derive or Validate may read. The
 	// masters correct these times, so a replica must then decide later edits again.
 	TimestampDependencies(*crm.Schema) []crm.EntityID

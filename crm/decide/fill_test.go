@@ -17,8 +17,6 @@ func (noopBusiness) Prepare(_ crm.View, _ string, ops []crm.Op, _ crm.Value) ([]
 	return ops, nil
 }
 
-func (noopBusiness) ParentLinks(*crm.Entity) []*crm.Field { return nil }
-
 func (noopBusiness) TimestampDependencies(*crm.Schema) []crm.EntityID { return nil }
 
 func (noopBusiness) FixesOwner(*crm.Entity, *crm.Record, *crm.Op) bool { return false }

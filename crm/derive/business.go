@@ -128,9 +128,6 @@ func (Business) AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, t
 	return invariant.AllowsTransition(d, r, f, to)
 }
 
-// ParentLinks implements [decide.Business] with [ParentLinks].
-func (Business) ParentLinks(e *crm.Entity) []*crm.Field { return ParentLinks(e) }
-
 // TimestampDependencies returns nil, because this package has no rules.
 func (Business) TimestampDependencies(*crm.Schema) []crm.EntityID { return nil }
 

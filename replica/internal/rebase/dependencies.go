@@ -7,18 +7,17 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A trackingView is a View that records the read set and the write set of one decision, as dependency
 // keys.
 //
-// A decision reads records (present or absent), unique values (taken or free) and sets: the children of a
-// record, including deleted ones, and the records under an account. Each of these is a subject and has an
-// ID. A read is recorded as readKey(id) and a write as writeKey(id). Both are keys of entity 0, which has
-// no records. A written record also adds its own key, which locates it in the overlay. It adds no readKey,
-// because a write implies a read.
+// A decision reads records (present or absent), unique values (taken or free) and sets: the records that link to one
+// record through one field, including deleted ones, the records under an account, and all records of an entity. Each of
+// these is a subject and has an ID. A read is recorded as readKey(id) and a write as writeKey(id). Both are keys of
+// entity 0, which has no records. A written record also adds its own key, which locates it in the overlay. It adds no
+// readKey, because a write implies a read.
 //
 // Owned records are tracked through their set: changing an order line changes the set of the order's
 // lines. An edit that sums all lines therefore adds one key instead of one per line.
@@ -26,26 +25,24 @@ import (
 // If the IDs of two subjects collide, more mutations are rebased than necessary, but never fewer.
 type trackingView struct {
 	*store.Reader
-	business     decide.Business
-	records      map[store.RecordKey]*crm.Record // records that the decision read; nil if absent
-	ownedRecords map[store.RecordKey]*crm.Record // owned records that it read through their set
-	deps         map[store.RecordKey]bool        // dependency keys so far; the read keys of the entries in records are added later, by dependencyKeys
+	records map[store.RecordKey]*crm.Record // records that the decision read; nil if absent
+	members map[store.RecordKey]*crm.Record // records that it read through a set whose key covers their changes
+	deps    map[store.RecordKey]bool        // dependency keys so far; the read keys of the entries in records are added later, by dependencyKeys
 }
 
-func newTrackingView(rd *store.Reader, business decide.Business) *trackingView {
+func newTrackingView(rd *store.Reader) *trackingView {
 	return &trackingView{
-		Reader:       rd,
-		business:     business,
-		records:      map[store.RecordKey]*crm.Record{},
-		ownedRecords: map[store.RecordKey]*crm.Record{},
-		deps:         map[store.RecordKey]bool{},
+		Reader:  rd,
+		records: map[store.RecordKey]*crm.Record{},
+		members: map[store.RecordKey]*crm.Record{},
+		deps:    map[store.RecordKey]bool{},
 	}
 }
 
 // reset clears the view for the next decision.
 func (tv *trackingView) reset() {
 	clear(tv.records)
-	clear(tv.ownedRecords)
+	clear(tv.members)
 	clear(tv.deps)
 }
 
@@ -62,20 +59,23 @@ func (tv *trackingView) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (crm.Re
 	return tv.Reader.Lookup(e, f, v)
 }
 
-// Children tracks a read of the set of children, and of each child that the parent does not own.
+// Children tracks a read of the set of children, and of each child that is not owned.
 func (tv *trackingView) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
 	return tv.trackChildren(c, parent, tv.Reader.Children(c, parent))
 }
 
-// Having tracks a read of each returned record. It also tracks a read of catchAllSubject, because any
-// other record could later get the value.
+// Having is like Children for a link. For another field, it tracks a read of the whole entity, because any record could
+// get the value. Most such lookups are in entities that rarely change.
 func (tv *trackingView) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
-	return tv.trackSet(catchAllSubject, tv.records, tv.Reader.Having(e, f, v))
+	if f.Kind == crm.Link {
+		return tv.trackChildren(crm.Child{Entity: e, Field: f}, v.Link(), tv.Reader.Having(e, f, v))
+	}
+	return tv.trackSet(entityID(e.ID), tv.members, tv.Reader.Having(e, f, v))
 }
 
-// Latest tracks reads as Having does.
+// Latest tracks a read of the whole entity.
 func (tv *trackingView) Latest(e *crm.Entity, x crm.Index, limit crm.Value) iter.Seq2[*crm.Record, error] {
-	return tv.trackSet(catchAllSubject, tv.records, tv.Reader.Latest(e, x, limit))
+	return tv.trackSet(entityID(e.ID), tv.members, tv.Reader.Latest(e, x, limit))
 }
 
 // Deleted is like Children for deleted children.
@@ -83,17 +83,12 @@ func (tv *trackingView) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm
 	return tv.trackChildren(c, parent, tv.Reader.Deleted(c, parent))
 }
 
-// trackChildren tracks a read of a set of children. For a link other than a parent link it uses
-// catchAllSubject, because affectedSubjects does not report changes to such links.
 func (tv *trackingView) trackChildren(c crm.Child, parent crm.RecordID, list iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
-	if !slices.Contains(tv.business.ParentLinks(c.Entity), c.Field) {
-		return tv.trackSet(catchAllSubject, tv.records, list)
-	}
 	records := tv.records
 	if c.Entity.Owned {
-		records = tv.ownedRecords
+		records = tv.members
 	}
-	return tv.trackSet(childrenID(parent), records, list)
+	return tv.trackSet(childrenID(c, parent), records, list)
 }
 
 // Under tracks a read of the set of records under root, and of each of them.
@@ -123,9 +118,9 @@ func (tv *trackingView) trackWrite(rec *crm.Record) {
 	k := store.RecordKey{Entity: rec.Entity, ID: rec.ID}
 	old, ok := tv.records[k]
 	if !ok {
-		old = tv.ownedRecords[k]
+		old = tv.members[k]
 	}
-	for _, dep := range AppendChangeKeys(nil, tv.business, tv.Schema(), old, rec) {
+	for _, dep := range AppendChangeKeys(nil, tv.Schema(), old, rec) {
 		tv.deps[dep] = true
 	}
 }
@@ -143,13 +138,13 @@ func (tv *trackingView) dependencyKeys() map[store.RecordKey]bool {
 // AppendChangeKeys appends the dependency keys of a record change: the record's own key, its write key,
 // and the write keys of the sets and unique values that the change affects. Either old or updated may be
 // nil.
-func AppendChangeKeys(deps []store.RecordKey, business decide.Business, s *crm.Schema, old, updated *crm.Record) []store.RecordKey {
+func AppendChangeKeys(deps []store.RecordKey, s *crm.Schema, old, updated *crm.Record) []store.RecordKey {
 	rec := updated
 	if rec == nil {
 		rec = old
 	}
-	deps = append(deps, store.RecordKey{Entity: rec.Entity, ID: rec.ID}, writeKey(rec.ID))
-	for _, id := range affectedSubjects(business, s.EntityByID(rec.Entity), old, updated) {
+	deps = append(deps, store.RecordKey{Entity: rec.Entity, ID: rec.ID}, writeKey(rec.ID), writeKey(entityID(rec.Entity)))
+	for _, id := range affectedSubjects(s.EntityByID(rec.Entity), old, updated) {
 		deps = append(deps, writeKey(id))
 	}
 	return deps
@@ -157,21 +152,21 @@ func AppendChangeKeys(deps []store.RecordKey, business decide.Business, s *crm.S
 
 // affectedSubjects returns the subject IDs of the sets that the record joined or left, and of the unique
 // values that it took or freed. e may be nil.
-func affectedSubjects(business decide.Business, e *crm.Entity, old, updated *crm.Record) (out []crm.RecordID) {
+func affectedSubjects(e *crm.Entity, old, updated *crm.Record) (out []crm.RecordID) {
 	if a, b := rootOf(old), rootOf(updated); a != b {
 		out = appendSubjects(out, underRootID, a, b)
 	}
 	if e == nil {
 		return out
 	}
-	for _, f := range business.ParentLinks(e) {
-		a, b := linkOf(old, f), linkOf(updated, f)
-		existenceChanged := old == nil || updated == nil || old.Deleted != updated.Deleted
-		if a != b || e.Owned || !a.IsZero() && existenceChanged {
-			out = appendSubjects(out, childrenID, a, b)
-		}
-	}
+	changesSets := e.Owned || old == nil || updated == nil || old.Deleted != updated.Deleted
 	for _, f := range e.Fields {
+		if f.Kind == crm.Link {
+			children := func(parent crm.RecordID) crm.RecordID { return childrenID(crm.Child{Entity: e, Field: f}, parent) }
+			if a, b := linkOf(old, f), linkOf(updated, f); a != b || changesSets {
+				out = appendSubjects(out, children, a, b)
+			}
+		}
 		if !f.Unique {
 			continue
 		}
@@ -237,21 +232,26 @@ func writeKey(id crm.RecordID) store.RecordKey {
 
 func isWriteKey(k store.RecordKey) bool { return k.Entity == 0 && k.ID[8]&writeBit != 0 }
 
-// valueID returns the subject ID of a unique value.
+// valueID returns the subject ID of the records that have a value.
 func valueID(e crm.EntityID, f crm.FieldID, v crm.Value) crm.RecordID {
-	b := binary.BigEndian.AppendUint16([]byte("unique"), uint16(e))
+	b := binary.BigEndian.AppendUint16(append(make([]byte, 0, 64), "value"...), uint16(e))
 	return subjectID(crm.AppendKey(binary.BigEndian.AppendUint16(b, uint16(f)), v))
 }
 
-// childrenID returns the subject ID of a record's children, including deleted ones.
-func childrenID(parent crm.RecordID) crm.RecordID {
-	return subjectID(append([]byte("children"), parent[:]...))
+// childrenID returns the subject ID of the records that link to parent through c, including deleted ones.
+func childrenID(c crm.Child, parent crm.RecordID) crm.RecordID {
+	return valueID(c.Entity.ID, c.Field.ID, crm.LinkValue(parent))
 }
 
-// catchAllSubject is the subject for lookups by value and by links other than the parent link. Few edits
-// read it, mainly merges. Writes to it are not tracked, so a mutation that read it is rebased on every
-// change.
-var catchAllSubject = subjectID([]byte("any link"))
+// entityID returns the subject ID of all records of an entity.
+func entityID(e crm.EntityID) (id crm.RecordID) {
+	binary.BigEndian.PutUint16(id[:], uint16(e))
+	return id
+}
+
+// timestampsSubject stands for the times that the masters correct. Writes to it are not tracked, so a mutation that read
+// it is rebased on every change.
+var timestampsSubject = subjectID([]byte("timestamps"))
 
 // underRootID returns the subject ID of the live records under a root.
 func underRootID(root crm.RecordID) crm.RecordID {

@@ -99,7 +99,7 @@ func (inc *Incremental) Step(rb *Rebaser, confirm ConfirmFunc) (done bool, err e
 		}
 	}
 	if done = budget > 0; done {
-		if err := inv.invalidateRange(readKey(catchAllSubject), 0, maxSeq); err != nil {
+		if err := inv.invalidateRange(readKey(timestampsSubject), 0, maxSeq); err != nil {
 			return false, err
 		}
 	}

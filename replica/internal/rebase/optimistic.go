@@ -17,7 +17,7 @@ import (
 func (rb *Rebaser) invalidatedKeys(
 	confirmed [][]store.RecordKey, changed []store.RecordKey, matchCache map[store.RecordKey]bool,
 ) (out []store.RecordKey, err error) {
-	timestampEntities := rb.view.business.TimestampDependencies(rb.view.Schema())
+	timestampEntities := rb.env.Business.TimestampDependencies(rb.view.Schema())
 	matchesOverlay := func(k store.RecordKey) bool {
 		matches, ok := matchCache[k]
 		if !ok && err == nil {

@@ -29,7 +29,7 @@ type Rebaser struct {
 // New returns a Rebaser that is valid while both transactions are open. rd must read the overlay in j over the base
 // in tx. env is the environment of every decision, except that its Rev and HLC are ignored.
 func New(j *store.JournalTx, tx *store.Tx, rd *store.Reader, env decide.Env) *Rebaser {
-	return &Rebaser{j: j, tx: tx, view: newTrackingView(rd, env.Business), env: env}
+	return &Rebaser{j: j, tx: tx, view: newTrackingView(rd), env: env}
 }
 
 // Reader returns the base with the overlay as written so far. Reads through it are not dependencies of any mutation.
@@ -42,7 +42,7 @@ func (rb *Rebaser) Lineage() crm.Lineage { return rb.env.Lineage }
 func (rb *Rebaser) Decide(m *crm.Mutation) (crm.Decision, error) {
 	rb.view.reset()
 	if slices.ContainsFunc(m.Guards, func(g crm.Guard) bool { return g.Field == crm.FieldCreatedAt || g.Field == crm.FieldUpdatedAt }) {
-		rb.view.deps[readKey(catchAllSubject)] = true // the masters correct these timestamps; see matchesOverlay
+		rb.view.deps[readKey(timestampsSubject)] = true // the masters correct these timestamps; see matchesOverlay
 	}
 	env := rb.env
 	env.Rev, env.HLC = crm.Pending, m.HLC
