@@ -10,17 +10,18 @@ import (
 // so that they can be merged.
 var hashSeed = maphash.MakeSeed()
 
-// A recordSet holds distinct records, keyed by a 64-bit hash of their entities and IDs. A set
-// of a million records has a 1 in 40 million chance of a collision. The zero value is empty.
+// A recordSet holds distinct records, keyed by a 32-bit hash of their entities and IDs. A set
+// of 4,000 records has a 1 in 500 chance of missing one, and a set of a million misses about 0.01%.
+// The zero value is empty.
 type recordSet struct {
-	slots []uint64 // length is a power of two, at most half full; 0 marks a free slot
+	slots []uint32 // length is a power of two, at most three quarters full; 0 marks a free slot
 	n     int
 }
 
-func (s *recordSet) add(r audit.Record) { s.addKey(max(maphash.Comparable(hashSeed, r), 1)) }
+func (s *recordSet) add(r audit.Record) { s.addKey(max(uint32(maphash.Comparable(hashSeed, r)), 1)) }
 
-func (s *recordSet) addKey(key uint64) {
-	if 2*s.n >= len(s.slots) {
+func (s *recordSet) addKey(key uint32) {
+	if 4*s.n >= 3*len(s.slots) {
 		s.grow()
 	}
 	if slot := s.find(key); s.slots[slot] == 0 {
@@ -30,9 +31,9 @@ func (s *recordSet) addKey(key uint64) {
 }
 
 // find returns the slot that holds key, or the free slot where it belongs.
-func (s *recordSet) find(key uint64) int {
+func (s *recordSet) find(key uint32) int {
 	mask := len(s.slots) - 1
-	slot := int(key>>32) & mask
+	slot := int(key) & mask
 	for s.slots[slot] != 0 && s.slots[slot] != key {
 		slot = (slot + 1) & mask
 	}
@@ -41,7 +42,7 @@ func (s *recordSet) find(key uint64) int {
 
 func (s *recordSet) grow() {
 	old := s.slots
-	s.slots = make([]uint64, max(64, 2*len(old)))
+	s.slots = make([]uint32, max(64, 2*len(old)))
 	for _, key := range old {
 		if key != 0 {
 			s.slots[s.find(key)] = key
