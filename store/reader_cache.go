@@ -40,7 +40,7 @@ func (r *Reader) Title(e crm.EntityID, id crm.RecordID) (string, error) {
 		return "", nil
 	}
 	if readsFromBase(r, k) {
-		if encoded, err := r.base.sharedEncoding(k); err != nil {
+		if encoded, err := sharedEncoding(r.base, k); err != nil {
 			return "", err
 		} else if encoded != "" {
 			return titleFromEncoding(r, def, k, encoded)

@@ -33,8 +33,8 @@ func (tx *Tx) sharedRecord(k RecordKey) (*crm.Record, error) {
 	return s.record, err
 }
 
-// sharedEncoding is like EncodedRecord, but uses the recordCache. It returns "" if there is no live record.
-func (tx *Tx) sharedEncoding(k RecordKey) (string, error) {
+// sharedEncoding is like Tx.EncodedRecord, but uses the recordCache. It returns "" if there is no live record.
+func sharedEncoding(tx *Tx, k RecordKey) (string, error) {
 	if cached, ok := tx.db.records.get(&tx.transaction, k); ok {
 		return cached.encoded, nil
 	}
