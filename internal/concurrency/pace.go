@@ -35,10 +35,12 @@ const (
 
 // AwaitIdle delays work that nobody is waiting for while other goroutines are ready to run, for up to about 400 ms or
 // until ctx ends.
-func AwaitIdle(ctx context.Context) {
+func AwaitIdle(ctx context.Context) { awaitIdle(ctx, runtime.Gosched) }
+
+func awaitIdle(ctx context.Context, yield func()) {
 	for start := time.Now(); time.Since(start) < maxIdleWait; {
 		yielded := time.Now()
-		if runtime.Gosched(); time.Since(yielded) < idleDelay || !Sleep(ctx, idleRetry) {
+		if yield(); time.Since(yielded) < idleDelay || !Sleep(ctx, idleRetry) {
 			return
 		}
 	}
