@@ -18,7 +18,7 @@ type Page struct {
 }
 
 // List returns one page of the records that match q. Records are ordered by the sort fields, with nulls last in both
-// directions, text by the site's language, settings by position and links by title, and then by ID in the direction of
+// directions, text by the site's language, choices by position and links by title, and then by ID in the direction of
 // the last. The order is total, so
 // cursors are exact: a record whose sort position does not change appears exactly once. Sort keys after
 // the id field are ignored.
@@ -58,7 +58,7 @@ func (r *Reader) ListFunc(q query.List, visit func(*crm.Record) error) (Page, er
 
 // collectByPlan fills l.hits from the records that p selects.
 func (l *lister) collectByPlan(p plan) error {
-	if done, err := l.collectBySetting(p); done || err != nil {
+	if done, err := l.collectByChoice(p); done || err != nil {
 		return err
 	}
 	if p.ordered {

@@ -19,6 +19,7 @@ type order struct {
 	entity   *crm.Entity // the unrestricted definition, which determines the collated fields
 	keys     []query.Key
 	titles   map[*crm.Field]report.SortTerm // for each link among keys, the term that precedes the linked ID
+	choices  map[*crm.Field][]string        // for each key that sorts by position, the values in order
 	targets  *query.Evaluator               // reads the records of titles
 	rates    *money.Converter               // see ratesForSort
 	idDesc   bool
@@ -29,6 +30,12 @@ func orderOf(r *Reader, q query.List) order {
 	o := order{entity: r.base.Schema().EntityByID(q.Entity.ID), rates: q.Rates}
 	spec := fmt.Append(nil, q.Entity.ID)
 	for _, k := range q.Sort {
+		if sortsByPosition(k) {
+			if o.choices == nil {
+				o.choices = map[*crm.Field][]string{}
+			}
+			o.choices[k.Field] = choicesOf(k.Field)
+		}
 		spec, o.idDesc = o.appendName(spec, k), k.Desc
 		if k.Field.ID == crm.FieldIDField {
 			break
@@ -48,8 +55,8 @@ func orderOf(r *Reader, q query.List) order {
 // appendName appends everything on which appendKey depends, other than the value.
 func (o *order) appendName(dst []byte, k query.Key) []byte {
 	dst = fmt.Appendf(dst, " %d %v%s", k.Field.ID, k.Desc, collationOf(o.entity, k.Field))
-	for _, s := range k.Field.Settings {
-		dst = append(dst, s.ID...)
+	if choices, ok := o.choices[k.Field]; ok {
+		dst = fmt.Appendf(dst, "%q", choices)
 	}
 	if k.Field.Money {
 		dst = append(dst, o.rates.Fingerprint()...)
@@ -133,8 +140,8 @@ func (o *order) appendSortKey(b []byte, id crm.RecordID, value func(crm.FieldID)
 // appendKey appends the part of a sort key for one value. No index key is a prefix of another, so inverting the bits of
 // the keys reverses their order.
 func (o *order) appendKey(b []byte, k query.Key, v crm.Value) []byte {
-	if sortsBySetting(k) {
-		b = appendSettingRank(b, k, v)
+	if choices, ok := o.choices[k.Field]; ok {
+		b = appendPosition(b, choices, k.Desc, v)
 	}
 	if o.rates != nil && k.Field.Money {
 		var hasRate bool

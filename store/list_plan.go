@@ -199,7 +199,7 @@ func (l *lister) startsWithSet(fields []string) bool {
 // sortedBy reports whether rows ordered by the remaining index fields are in the requested order.
 func (l *lister) sortedBy(fields []string) bool {
 	return l.order.rates == nil && l.order.titles == nil && l.order.hasSingleDirection() &&
-		slices.EqualFunc(fields, l.order.keys, func(name string, k query.Key) bool { return name == k.Field.Name && !sortsBySetting(k) })
+		slices.EqualFunc(fields, l.order.keys, func(name string, k query.Key) bool { return name == k.Field.Name && !sortsByPosition(k) })
 }
 
 // extendPrefixes appends each value of the field's equality bound to each prefix. It returns nil if the

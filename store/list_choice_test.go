@@ -8,12 +8,19 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-func TestList_SortsBySettingPosition(t *testing.T) {
+func TestList_SortsChoicesByPosition(t *testing.T) {
+	options := []crm.Option{{Value: "Visit"}, {Value: "Agree"}, {Value: "Fit"}}
+	for name, f := range map[string]*crm.Field{"settings": {Source: "step"}, "options": {Options: options, Indexed: true}} {
+		f.ID, f.Name, f.Kind = 16, "step", crm.Choice
+		t.Run(name, func(t *testing.T) { checkSortsByPosition(t, f) })
+	}
+}
+
+func checkSortsByPosition(t *testing.T, step *crm.Field) {
 	db := openBase(t)
 	put(t, db, metadataRecords(1, &crm.Entity{ID: 200, Name: "step", Home: crm.HomeShared, OptionSource: true, Title: []string{"name"},
 		Fields: []*crm.Field{{ID: 16, Name: "name", Kind: crm.Text}, {ID: 17, Name: "position", Kind: crm.Integer}}})...)
-	put(t, db, metadataRecords(1, &crm.Entity{ID: 201, Name: "task", Home: crm.HomeShared,
-		Fields: []*crm.Field{{ID: 16, Name: "step", Kind: crm.Choice, Source: "step"}}})...)
+	put(t, db, metadataRecords(1, &crm.Entity{ID: 201, Name: "task", Home: crm.HomeShared, Fields: []*crm.Field{step}})...)
 	steps, groups := []string{"Visit", "Agree", "Fit", ""}, make([][]crm.RecordID, 4)
 	var records []*crm.Record
 	for i, name := range steps[:3] {
