@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
 )
 
@@ -216,7 +217,9 @@ func (w *workplace) startBranchProcess(ctx context.Context) (err error) {
 	if err := w.members[1].stop(); err != nil {
 		return err
 	}
-	if w.branch, _, err = startChild(ctx, w.members[1].settings, "account?limit=1", ""); err != nil {
+	settings := w.members[1].settings
+	settings.ReadQuota = config.Default().ReadQuota // no user may reach it
+	if w.branch, _, err = startChild(ctx, settings, "account?limit=1", ""); err != nil {
 		return err
 	}
 	w.operator = &client.Client{BaseURL: strings.TrimSuffix(w.branch.baseURL, "/api/v1/"), Token: w.branch.token}

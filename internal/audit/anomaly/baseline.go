@@ -9,7 +9,8 @@ const (
 	historyHours        = 28 * 24
 	minActiveHours      = 40 // active hours needed before there is a baseline
 	outlierDeviations   = 8  // distance of the threshold above the median, in estimated standard deviations
-	minThresholdDivisor = 4  // the threshold is at least the quota divided by this
+	minThresholdDivisor = 20 // the threshold is at least the quota divided by this
+	unfamiliarDivisor   = 10 // at a new time or from a new network, the threshold is at most the quota divided by this
 	maxKnownNetworks    = 32
 	madScale            = 1.4826 // converts a median absolute deviation to the standard deviation of a normal distribution
 )

@@ -254,7 +254,7 @@ func (t *tally) evaluate(access Access, quota int, unusualTimeOrNetwork bool) Ac
 			return StepUp
 		}
 		return Alert
-	case n > quota, unusualTimeOrNetwork && n > quota/2, t.threshold > 0 && n > t.threshold:
+	case n > quota, unusualTimeOrNetwork && n > quota/unfamiliarDivisor, t.threshold > 0 && n > t.threshold:
 		return Alert
 	}
 	return Allow

@@ -79,7 +79,7 @@ func TestDetector_Unblock(t *testing.T) {
 
 // The baseline of a user who reads 20 to 40 records per hour is not affected by two outlier hours.
 func TestDetector_Baseline(t *testing.T) {
-	d := New(Policy{Records: 400})
+	d := New(Policy{Records: 2000})
 	for day := range 10 {
 		for hour := 9; hour < 17; hour++ {
 			n := 20 + (day*7+hour*3)%20
@@ -108,6 +108,23 @@ func TestDetector_Baseline(t *testing.T) {
 	d.Observe(remoteAccess)
 	if s := d.actors["ana@x.org"]; !s.unusualTimeOrNetwork || len(s.knownNetworks) != 2 {
 		t.Errorf("got networks %+v, want 2 and the actor marked unfamiliar", s.knownNetworks)
+	}
+}
+
+// With the default quota, a user may open a new list of 45 records every 20 seconds. A colleague who usually reads little
+// raises an alert long before the quota.
+func TestDefaultPolicy(t *testing.T) {
+	d := New(DefaultPolicy())
+	for list := range 180 {
+		if f := d.Observe(access("ana@x.org", monday.Add(time.Duration(list)*20*time.Second), 45*list, 45)); f.Action != Allow {
+			t.Fatalf("list %d: %+v", list, f)
+		}
+	}
+	for hour := range minActiveHours {
+		d.Observe(access("rui@x.org", monday.Add(time.Duration(hour)*time.Hour), 0, 100))
+	}
+	if f := d.Observe(access("rui@x.org", monday.Add(minActiveHours*time.Hour), 0, 600)); f.Action != Alert {
+		t.Errorf("six times the usual volume: got %+v, want Alert", f)
 	}
 }
 

@@ -11,8 +11,9 @@ type Policy struct {
 	ServiceAccounts int `yaml:"service_accounts"` // the same quota for a service account, applied separately to reads and exports
 }
 
-// DefaultPolicy returns quotas that normal customer-facing work does not reach.
-func DefaultPolicy() Policy { return Policy{Records: 2000, Exports: 10_000, ServiceAccounts: 20_000} }
+// DefaultPolicy returns quotas that work in the web app does not reach. A user who opens a list or a record every
+// 10 seconds views up to 8,200 records in an hour. Smaller volumes are compared with the user's baseline.
+func DefaultPolicy() Policy { return Policy{Records: 10_000, Exports: 10_000, ServiceAccounts: 20_000} }
 
 // serviceAccountPrefix starts the actor name of a service account.
 const serviceAccountPrefix = "service_account:"

@@ -11,7 +11,7 @@ import (
 var hashSeed = maphash.MakeSeed()
 
 // A recordSet holds distinct records, keyed by a 32-bit hash of their entities and IDs. A set
-// of 4,000 records has a 1 in 500 chance of missing one, and a set of a million misses about 0.01%.
+// of 20,000 records has a 1 in 20 chance of missing one, and a set of a million misses about 0.01%.
 // The zero value is empty.
 type recordSet struct {
 	slots []uint32 // length is a power of two, at most three quarters full; 0 marks a free slot
