@@ -127,11 +127,14 @@ func (r *Reader) TerritoryByCode(code string) (crm.TerritoryID, bool, error) {
 	case string(crm.HomeHeadOffice):
 		return crm.HeadOffice, true, nil
 	}
-	if r.scope != nil || r.unsaved != nil || r.isWritable() || r.overlay != nil && r.overlay.hasOverlayForEntity(crm.EntityTerritory) {
+	if r.scope != nil || r.unsaved != nil || r.overlay != nil && r.overlay.hasOverlayForEntity(crm.EntityTerritory) {
 		return r.lookUpTerritory(code)
 	}
-	// Every read for a user asks for all territories of their site.
-	known, _ := r.base.db.territoryNumbers.get(&r.base.transaction, func() (*sync.Map, error) { return new(sync.Map), nil })
+	// Every read and edit of a user asks for all territories of their site.
+	if r.base.territoryNumbers == nil {
+		r.base.territoryNumbers, _ = r.base.db.territoryNumbers.get(&r.base.transaction, func() (*sync.Map, error) { return new(sync.Map), nil })
+	}
+	known := r.base.territoryNumbers
 	if number, ok := known.Load(code); ok {
 		return number.(crm.TerritoryID), true, nil
 	}

@@ -49,6 +49,9 @@ func DefinesSchema(e crm.EntityID) bool {
 }
 
 func (tx *Tx) noteSchemaChange(e crm.EntityID) {
+	if e == crm.EntityTerritory {
+		tx.territoryNumbers = nil
+	}
 	if e == crm.EntitySite {
 		tx.siteStale = true
 	} else if def := tx.schema.EntityByID(e); DefinesSchema(e) || def != nil && def.OptionSource {

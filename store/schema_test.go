@@ -273,3 +273,29 @@ func TestLookup(t *testing.T) {
 		return nil
 	})
 }
+
+// The permission check of each edit asks for every territory of the user's site.
+func TestTerritoryByCode_IsCachedUntilATerritoryChanges(t *testing.T) {
+	update(t, openBase(t), func(tx *Tx) error {
+		check := func(code string, want crm.TerritoryID) {
+			if got, _, err := tx.TerritoryByCode(code); got != want || err != nil {
+				t.Errorf("TerritoryByCode(%q) = %d, %v, want %d", code, got, err, want)
+			}
+		}
+		for rev, code := range []string{"north", "south"} {
+			r := newRecord(crm.EntityTerritory, recordID(1), crm.Shared, crm.Rev(rev+1))
+			setCell(r, crm.TerritoryCode, crm.TextValue(code))
+			setCell(r, crm.TerritoryNumber, crm.IntegerValue(16))
+			if err := tx.Put(r); err != nil {
+				return err
+			}
+			if allocs := testing.AllocsPerRun(5, func() { check(code, 16) }); allocs > 1 {
+				t.Errorf("a repeated lookup made %v allocations", allocs)
+			}
+		}
+		check("north", 0)
+		_, err := tx.Drop(crm.EntityTerritory, recordID(1))
+		check("south", 0)
+		return err
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"iter"
 	"maps"
+	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store/internal/kv"
@@ -35,6 +36,8 @@ type Tx struct {
 	counts      countTable
 	history     historyTable
 	eventsAdded int // events appended and not yet counted
+
+	territoryNumbers *sync.Map // see DB.territoryNumbers; nil until it is needed, and after a territory has changed
 
 	lineage *crm.Lineage // nil if it has not been read
 	live    []liveTable

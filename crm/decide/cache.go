@@ -11,8 +11,6 @@ type cachingView struct {
 	crm.View
 	records map[crm.RecordRef]*crm.Record
 	lookups map[lookupKey]lookupResult
-
-	territories map[string]crm.TerritoryID // by code
 }
 
 type lookupKey struct {
@@ -50,17 +48,6 @@ func (c *cachingView) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (crm.Reco
 		c.lookups = addCached(c.lookups, key, lookupResult{id, found})
 	}
 	return id, found, err
-}
-
-func (c *cachingView) TerritoryByCode(code string) (crm.TerritoryID, bool, error) {
-	if t, ok := c.territories[code]; ok {
-		return t, true, nil
-	}
-	t, found, err := c.View.TerritoryByCode(code)
-	if found && err == nil {
-		c.territories = addCached(c.territories, code, t)
-	}
-	return t, found, err
 }
 
 // addCached adds an entry to m, or to a new map if m is nil or full, and returns that map.
