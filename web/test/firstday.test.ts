@@ -337,7 +337,8 @@ async function checkReport(user: User, name: string, total: string) {
 // dueDate returns the day 30 days from now at the company, as an invoice prints it.
 function dueDate({ locale, timeZone }: Company): string {
   const today = Date.parse(new Date().toLocaleDateString("sv", { timeZone }));
-  return new Date(today + 30 * 86_400_000).toLocaleDateString(locale, { timeZone: "UTC", dateStyle: "long" });
+  const date = new Date(today + 30 * 86_400_000).toLocaleDateString(locale, { timeZone: "UTC", dateStyle: "long" });
+  return locale.startsWith("fr") ? date.replace(/^1 /, "1er ") : date;
 }
 
 test("a British company gets from an empty directory to a paid invoice", { tags: ["smoke"] }, async ({ browser }) => {
