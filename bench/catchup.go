@@ -92,7 +92,7 @@ func (o *outage) setUp(ctx context.Context) error {
 	if err := c.createTerritories(ctx); err != nil {
 		return err
 	}
-	if err := c.createSite(ctx, siteName); err != nil {
+	if err := c.createManager(ctx); err != nil {
 		return err
 	}
 	d := makeData(42, o.scale/5, 0)
@@ -123,7 +123,7 @@ func (o *outage) queueEdits(ctx context.Context) error {
 		return err
 	}
 	outboxKiB := o.member.Replica().Status().Outbox.Bytes >> 10
-	o.note("the offline branch queued %s edits, %d KiB, in %s with 64 clients",
+	o.note("the offline branch queued %s edits of a user with the manager role, %d KiB, in %s with 64 clients",
 		formatThousands(float64(o.backlog)), outboxKiB, formatDuration(time.Since(began)))
 	o.clockLag.Store(0)
 	return o.member.stop()
@@ -159,6 +159,7 @@ func (o *outage) runConcurrently(ctx context.Context, n int, do func(context.Con
 // record version conflicts with the current value and creates a review item.
 func (o *outage) editAtBranch(ctx context.Context) error {
 	branch, edit := o.member.Replica(), o.randomEdit()
+	edit.Actor = siteManager
 	_, err := branch.Read(ctx, crm.Consistency{}, func(r *store.Reader) error {
 		rec, err := r.Record(edit.Ops[0].Entity, edit.Ops[0].Record)
 		if rec != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/master"
@@ -252,6 +253,27 @@ func (c *cluster) createSite(ctx context.Context, name string) error {
 	}
 	// Wait until the site is visible to reads, because creating a join token looks it up.
 	_, err = leader.Read(ctx, crm.Consistency{Level: crm.Session, Session: crm.SessionToken{Rev: o.Rev}}, func(*store.Reader) error { return nil })
+	return err
+}
+
+// siteManager is the user that createManager creates.
+const siteManager = "manager@example.com"
+
+// createManager creates the branch's site, and a user there with the built-in manager role. Unlike the edits of other
+// actors, which have full access, this user's depend on the records that their permissions are computed from.
+func (c *cluster) createManager(ctx context.Context) error {
+	if err := c.createSite(ctx, siteName); err != nil {
+		return err
+	}
+	user := builtinEntities()[slices.IndexFunc(builtinEntities(), func(e *crm.Entity) bool { return e.ID == catalog.User })]
+	op := crm.Op{Kind: crm.OpCreate, Entity: user.ID, Record: crm.RecordID{}.Derive(siteManager)}
+	for _, v := range []fieldValue{
+		{"email", crm.EmailValue(siteManager)}, text("name", "Manager"), text("site", siteName), {"roles", crm.ChoicesValue("manager")},
+	} {
+		op.Cells = append(op.Cells, crm.Input{Field: user.Field(v.field).ID, Value: v.Value})
+	}
+	slices.SortFunc(op.Cells, func(a, b crm.Input) int { return int(a.Field) - int(b.Field) })
+	_, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "user.add", Ops: []crm.Op{op}})
 	return err
 }
 

@@ -30,10 +30,10 @@ func (b *bench) measureConsensus(ctx context.Context) (err error) {
 		return err
 	}
 	follower := c.members[slices.IndexFunc(c.members, func(m *member) bool { return m.Master() != leader })].Master()
-	if err := b.compareAndReport(ctx, opFollower, 1, nil, activityWriter(follower)); err != nil {
+	if err := b.compareAndReport(ctx, opFollower, 1, nil, activityWriter(follower, "bench")); err != nil {
 		return err
 	}
-	engines := []engine{activityWriter(leader)}
+	engines := []engine{activityWriter(leader, "bench")}
 	peer, err := startEtcd(ctx, dir)
 	if err := b.skipIfMissing(err, etcd, etcdPackage); err != nil {
 		return err
@@ -70,22 +70,31 @@ func (c *cluster) startThreeMasters(ctx context.Context) (*master.Master, error)
 	return leader, err
 }
 
-// measureMastersRate measures opConsensus with 64 clients on new masters, without a peer.
+// measureMastersRate measures opConsensus with 64 clients on new masters, without a peer. The edits are
+// those of siteManager, like those of a backlog.
 func (b *bench) measureMastersRate(ctx context.Context) (_ measurement, err error) {
 	c := &cluster{dir: filepath.Join(b.dir, "masters")}
 	defer func() { err = errors.Join(err, c.close()) }()
-	leader, err := c.startThreeMasters(ctx)
-	if err != nil {
+	if err := c.startMasters(ctx, 3, localHost); err != nil {
+		return measurement{}, err
+	}
+	leader, err := c.leader(ctx)
+	if err := errors.Join(err, c.createTerritories(ctx), c.createManager(ctx)); err != nil {
+		return measurement{}, err
+	}
+	if _, err := fill(ctx, leader, smallData().linkTargets(false)); err != nil {
 		return measurement{}, err
 	}
 	b.lengthenRounds(4)
-	r, err := b.compare(ctx, opConsensus, writeClients, activityWriter(leader))
+	r, err := b.compare(ctx, opConsensus, writeClients, activityWriter(leader, siteManager))
 	return r.measurements[ours], err
 }
 
-func activityWriter(m *master.Master) engine {
+func activityWriter(m *master.Master, actor string) engine {
 	return engine{ours, func(ctx context.Context, _ int) error {
-		_, err := commit(ctx, m, newActivity(1+rand.IntN(bigAccounts), activityBody))
+		req := newActivity(1+rand.IntN(bigAccounts), activityBody)
+		req.Actor = actor
+		_, err := commit(ctx, m, req)
 		return err
 	}}
 }
