@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/host"
 	"github.com/tradepost-crm/tradepost/server/reload"
@@ -47,6 +48,7 @@ own subdomain of --url, and its own data, keys and users. Manage them with the o
 // own settings. Collections become less frequent. With fewer than four threads, the collector has none of its own, and
 // requests queue behind it. A container's CPU limit is left in force.
 func tuneRuntime(c *cli.Env) {
+	server.LimitHeap()
 	if _, set := c.LookupEnv("GOGC"); !set {
 		debug.SetGCPercent(300)
 	}

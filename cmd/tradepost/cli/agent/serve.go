@@ -88,6 +88,7 @@ uses the files that it last ran with, and reports the problem config_invalid.`,
 }
 
 func serveNode(ctx context.Context, c *cli.Env, cfg startup) error {
+	server.LimitHeap()
 	s := cfg.Settings
 	cfg.Env.Restartable = c.CheckRestart
 	if err := server.Seed(ctx, s, cfg.Env); err != nil {
