@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -57,6 +58,7 @@ func serveChild(settings, profilePath string) (err error) {
 	if err := json.Unmarshal([]byte(settings), &s); err != nil {
 		return err
 	}
+	server.LimitHeap()
 	n, err := server.Open(s, config.Env{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
@@ -80,7 +82,8 @@ type child struct {
 
 // startChild starts a node in a child process and polls probePath until a request succeeds. took is the
 // time from the start of the process until then. The node writes a CPU profile unless profilePath is empty.
-func startChild(ctx context.Context, s config.Settings, probePath, profilePath string) (_ *child, took time.Duration, err error) {
+// launcher, if given, is a command that runs its further arguments.
+func startChild(ctx context.Context, s config.Settings, probePath, profilePath string, launcher ...string) (_ *child, took time.Duration, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, 0, err
@@ -89,7 +92,8 @@ func startChild(ctx context.Context, s config.Settings, probePath, profilePath s
 	if err != nil {
 		return nil, 0, err
 	}
-	c := &child{cmd: exec.CommandContext(ctx, self, childCommand, string(settings), profilePath)}
+	args := slices.Concat(launcher, []string{self, childCommand, string(settings), profilePath})
+	c := &child{cmd: exec.CommandContext(ctx, args[0], args[1:]...)}
 	c.cmd.Stderr = os.Stderr
 	if c.token, err = server.ReadAdminToken(s.Dir); err != nil {
 		return nil, 0, err

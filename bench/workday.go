@@ -51,6 +51,11 @@ type workdayOptions struct {
 func (b *bench) measureWorkday(ctx context.Context) (err error) {
 	w := &workplace{cluster: cluster{dir: b.dir, serveHTTP: true}}
 	defer func() { err = errors.Join(err, w.close()) }()
+	if err := w.limitMemory(); err != nil {
+		b.note("the branch has no memory limit, so the system never reclaims its mapped files: %v. Run as root to set one.", err)
+	} else {
+		b.note("the branch runs in a control group that limits its memory and page cache to %d MiB", workdayMiB)
+	}
 	if err := w.open(ctx, b.nodeRecords, slices.Max(b.workday.users)); err != nil {
 		return err
 	}

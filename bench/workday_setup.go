@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +35,7 @@ var staffRoles = []string{"sales", "service", "sales", "billing", "sales"}
 type workplace struct {
 	cluster
 	branch    *child
+	cgroup    memoryCgroup   // of the branch; zero if it has none
 	operator  *client.Client // at the branch
 	schema    *crm.Schema
 	script    map[string][]dayStep // by role
@@ -60,7 +62,17 @@ func (w *workplace) close() (err error) {
 	if w.branch != nil {
 		err = w.branch.stop()
 	}
-	return errors.Join(err, w.cluster.close())
+	return errors.Join(err, w.cgroup.remove(), w.cluster.close())
+}
+
+// limitMemory creates the branch's control group. The program's pages are in the page cache already and would not count
+// against the group, so its size is deducted.
+func (w *workplace) limitMemory() error {
+	program, err := os.Stat("/proc/self/exe")
+	if err == nil {
+		w.cgroup, err = newMemoryCgroup(workdayMiB<<20 - program.Size())
+	}
+	return err
 }
 
 func (w *workplace) open(ctx context.Context, records, users int) (err error) {
@@ -219,7 +231,10 @@ func (w *workplace) startBranchProcess(ctx context.Context) (err error) {
 	}
 	settings := w.members[1].settings
 	settings.ReadQuota = config.Default().ReadQuota // no user may reach it
-	if w.branch, _, err = startChild(ctx, settings, "account?limit=1", ""); err != nil {
+	if err := evictFiles(settings.Dir); err != nil {
+		return err
+	}
+	if w.branch, _, err = startChild(ctx, settings, "account?limit=1", "", w.cgroup.launcher()...); err != nil {
 		return err
 	}
 	w.operator = &client.Client{BaseURL: strings.TrimSuffix(w.branch.baseURL, "/api/v1/"), Token: w.branch.token}
