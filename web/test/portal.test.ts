@@ -82,6 +82,12 @@ test("a customer tracks an order, opens a support request and gets a reply", asy
   await agent.getByLabel("Your reply").fill("Both are on their way.");
   await agent.getByRole("button", { name: "Reply", exact: true }).click();
   await page.getByText("Both are on their way.").waitFor();
+  await agent.getByRole("list", { name: "Conversation" }).getByText("Sent", { exact: true }).nth(1).waitFor();
+  await page.route(/\/conversation$/, (route) => route.abort());
+  await page.reload();
+  await page.getByText("No connection.").waitFor();
+  await page.unroute(/\/conversation$/);
+  await page.getByText("Both are on their way.").waitFor(); // a failed request is repeated without a further change
   await page.getByRole("radio", { name: "5 stars" }).check({ force: true });
   await page.getByRole("button", { name: "Send" }).last().click();
   await page.getByText("Your rating: 5 out of 5 stars").waitFor();

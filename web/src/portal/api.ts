@@ -19,11 +19,13 @@ export class PortalError extends Error {
 export type { Item } from "../api/types";
 
 let generation = 0; // incremented to make every useFetch refetch
+let isStale = false; // a request has failed for a reason that may pass
 const listeners = new Set<() => void>();
 
 // refetchAll refetches all displayed data.
 export function refetchAll() {
   generation++;
+  isStale = false;
   for (const l of listeners) l();
 }
 
@@ -66,7 +68,11 @@ function useFetch<T>(key: string, request: () => Promise<T>): { data?: T; failur
     let active = true;
     request().then(
       (data) => active && setState({ key, data }),
-      (failure: PortalError) => active && setState((old) => (old.key === key ? { ...old, failure } : { key, failure })),
+      (failure: PortalError) => {
+        if (!active) return;
+        isStale ||= failure.status === 0 || failure.status === 429 || failure.status >= 500;
+        setState((old) => (old.key === key ? { ...old, failure } : { key, failure }));
+      },
     );
     return () => {
       active = false;
@@ -86,12 +92,13 @@ export const useRecord = (entity: string, id: string) =>
 export const useConversation = (id: string) =>
   useFetch(`conversation/${id}`, () => api.get("/case/{id}/conversation", { path: { id } }));
 
-// watchChanges refetches data on each change event until the returned function is called.
+// watchChanges refetches data on each change event, and on the next heartbeat after a request has failed, until the
+// returned function is called.
 export function watchChanges(): () => void {
   const controller = new AbortController();
   listenForChanges("/portal/api/v1/changes", controller.signal, (event) => {
     if (typeof event === "object" && "since" in event) gapDetector.watch(event.since, refetchAll);
-    else if (event !== "heartbeat") refetchAll();
+    else if (event !== "heartbeat" || isStale) refetchAll();
   });
   return () => controller.abort();
 }
