@@ -79,7 +79,15 @@ test("a draft survives an expired session, an unreachable node and deletion of t
   await page.goto(`/app/account/${id}`);
 
   await editLegalName("Ferry One");
-  await page.context().clearCookies();
+  // The session ends as the save is sent. Any earlier, and a poll could open the dialog, which would take the key press.
+  let ended = false;
+  await page.route(/\/api\/v1\//, async (route) => {
+    if (!ended && route.request().method() !== "GET") {
+      ended = true;
+      await page.context().clearCookies();
+    }
+    await route.continue();
+  });
   await save();
   await page.getByLabel(/^password/i).fill(password);
   await page.keyboard.press("Enter");
