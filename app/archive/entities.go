@@ -38,7 +38,7 @@ var policies = map[crm.EntityID]policy{
 	crm.EntityRule:       {key: []string{field.Name}},
 	crm.EntityMerge:      {},
 	crm.EntityReview:     {omit: []string{field.Node, field.Seq, field.RuleVersion, field.KnownVersion}},
-	crm.EntityErasure:    {omit: []string{field.Acknowledged}, permanent: true},
+	crm.EntityErasure:    {omit: []string{field.Acknowledged, field.Version}, permanent: true},
 	crm.EntityLogo:       {permanent: true},
 	crm.EntityModel:      {key: []string{field.Name}},
 	crm.EntityPlugin:     {},

@@ -168,7 +168,7 @@ func TestArchive_RoundTrip(t *testing.T) {
 }
 
 func TestArchive_NewerUpdatesAndOlderDoesNot(t *testing.T) {
-	slowInVirtualTime(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		from, to := newCell(t, Options{}), newCell(t, Options{}).as("boss@example.com", "admin")
 		owner := from.create("user", api.Fields{"email": "Boss@example.com", "name": "Boss", "roles": []string{"sales"}})
 		account := from.create("account", api.Fields{"name": "One", "owner": owner})
