@@ -223,7 +223,7 @@ func TestApply_UnderLoad(t *testing.T) {
 		fx.Logf("plan: %s", strings.Trim(fmt.Sprintf("%q", plan.Steps), "[]"))
 		fx.awaitReads()
 		_, err = fx.admin().Placement().Apply(fx.ctx, plan, api.RolloutOptions{Consent: planfile.Consent{OnlineOnly: []string{"tokyo"}}})
-		fx.wantConsentError(err, "--allow-online-only madrid --allow-master newyork")
+		fx.wantConsentError(err, "--allow-online-only madrid --allow-master new") // newyork or new-york, depending on the latency table
 		plan, competing = fx.applyConcurrently(plan, competing)
 		fx.wantRejected(competing, rollout.CodeBusy, "rollout 1")
 		fx.must(fx.apply(plan)) // applying the same plan again resumes it, as after a CLI crash
