@@ -215,7 +215,11 @@ func (r *Report) parseSort(text string) ([]SortKey, error) {
 		if i < 0 || n < len(name) {
 			return SortKey{}, s.unknownColumn(p.at, name, columns)
 		}
-		return SortKey{i, desc}, nil
+		key := SortKey{Column: i, Desc: desc}
+		if i < len(r.Groups) && r.Groups[i].Path != nil {
+			key.field = r.Groups[i].Path.Field
+		}
+		return key, nil
 	})
 }
 

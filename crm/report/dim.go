@@ -176,7 +176,7 @@ func (d *dim) ranks(used []uint32) []uint32 {
 		ids := d.col.target.ids
 		slices.SortFunc(used, func(a, b uint32) int { return bytes.Compare(ids[a][:], ids[b][:]) })
 	} else {
-		slices.SortFunc(used, func(a, b uint32) int { return crm.Compare(d.valueOf(a), d.valueOf(b)) })
+		slices.SortFunc(used, func(a, b uint32) int { return compareGroups(d.col.path.Field, d.valueOf(a), d.valueOf(b)) })
 	}
 	rank := make([]uint32, d.cardinality)
 	for i, code := range used {

@@ -50,6 +50,8 @@ type Report struct {
 type SortKey struct {
 	Column int // index into Result.Columns
 	Desc   bool
+
+	field *crm.Field // of a group; otherwise nil
 }
 
 // Previous returns the same report for the preceding period. It returns nil if there is none to compare with, if the

@@ -47,6 +47,16 @@ func smallDataset(t *testing.T) *dataset {
 	return ds
 }
 
+func TestRun_OrdersChoicesLikeTheirOptions(t *testing.T) {
+	ds := smallDataset(t)
+	ds.schema.Entity("order").Field("status").Options = []crm.Option{{Value: "shipped"}, {Value: "open"}}
+	for sort, want := range map[string]string{"": "shipped", "status": "shipped", "-status": "open"} {
+		if got := ds.run(t, ds.parse(t, "order", "status", "", "", sort, 1)).Rows[0][0].Str(); got != want {
+			t.Errorf("sorted by %q, the first row is %s, want %s", sort, got, want)
+		}
+	}
+}
+
 func TestRun(t *testing.T) {
 	ds := smallDataset(t)
 	for _, c := range []struct {

@@ -303,7 +303,7 @@ func sortRows(rows []slotRow, values [][]crm.Value, keys []SortKey, rates *money
 					return c
 				}
 			}
-			c := crm.Compare(withoutCurrency(x), withoutCurrency(y))
+			c := compareGroups(k.field, withoutCurrency(x), withoutCurrency(y))
 			if k.Desc || x.IsNull() || y.IsNull() { // a null compares lowest, and sorts last
 				c = -c
 			}
@@ -313,6 +313,18 @@ func sortRows(rows []slotRow, values [][]crm.Value, keys []SortKey, rates *money
 		}
 		return cmp.Compare(a.index, b.index)
 	})
+}
+
+// compareGroups is [crm.Compare] for displayed values of f, which may be nil. As in a list, choices are in the order of
+// the field's options, followed by other values.
+func compareGroups(f *crm.Field, a, b crm.Value) int {
+	if f == nil || a.IsNull() || b.IsNull() {
+		return crm.Compare(a, b)
+	}
+	position := func(v crm.Value) uint { // the largest if there is no such option
+		return uint(slices.IndexFunc(f.Options, func(o crm.Option) bool { return o.Value == v.Str() }))
+	}
+	return cmp.Or(cmp.Compare(position(a), position(b)), crm.Compare(a, b))
 }
 
 // withoutCurrency strips the currency from an amount, so that it sorts numerically.

@@ -121,7 +121,6 @@ export function shapeOf(schema: Schema, query: ReportParams, result: ReportResul
     amounts,
     computed: groups.some((g, i) => g.cohort || headers[i]?.cycle || !isPath(g.path)),
   };
-  if (!query.sort && !query.top && !/\brunning\s*\(/.test(query.measure ?? "")) sortByOptions(shape);
   return shape;
 }
 
@@ -194,20 +193,6 @@ function currencyFilter(
     if (partial && !currency) return moneyFields.map((a) => `${a} == null`).join(" && ");
     return currency ? matchCurrency(currency) : `!(${currencies.filter(Boolean).map(matchCurrency).join(" || ")})`;
   };
-}
-
-// sortByOptions sorts choice values in option order instead of alphabetically.
-function sortByOptions(shape: Shape) {
-  const optionIndex = (header: Header, value: unknown) =>
-    header.field.options?.findIndex((o) => o.value === value) ?? 0;
-  shape.rows = shape.rows.toSorted((a, b) => {
-    for (const [i, header] of shape.groups.entries()) {
-      if (!header.field.options?.length) return 0;
-      const difference = optionIndex(header, a.groups[i]) - optionIndex(header, b.groups[i]);
-      if (difference) return difference;
-    }
-    return 0;
-  });
 }
 
 // groupablePaths returns the fields that an entity's records can be grouped by.
