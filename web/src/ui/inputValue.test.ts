@@ -29,6 +29,11 @@ test.each([
   expect(parseNumber(text, separator)).toBe(want);
 });
 
+test("an amount without a currency is left to the node's default", () => {
+  const [amount, typed] = [field("decimal", { money: true }), { amount: "500", currency: "" }];
+  expect([validateInput(amount, typed), toApiValue(amount, typed)]).toEqual(["", "500"]);
+});
+
 test("values round-trip through the input format", () => {
   const money = { amount: "12.50", currency: "EUR" };
   expect(toApiValue(field("decimal", { money: true }), toInputValue(field("decimal", { money: true }), money))).toEqual(

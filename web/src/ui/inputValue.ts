@@ -90,7 +90,8 @@ export function toApiValue(field: Field, input: InputValue): unknown {
     case "decimal":
       if (typeof input === "object") {
         const m = input as Money;
-        return { amount: parseNumber(m.amount) ?? m.amount, currency: m.currency.toUpperCase() };
+        const amount = parseNumber(m.amount) ?? m.amount;
+        return m.currency ? { amount, currency: m.currency.toUpperCase() } : amount; // the node has the default currency
       }
       return parseNumber(String(input)) ?? String(input);
     case "instant":
@@ -120,7 +121,9 @@ export function validateInput(field: Field, input: InputValue): string {
       }
       const percent = field.percent ? Number(parseNumber(text)) : 0;
       if (percent < 0 || percent > 100) return i18n.t("Enter a number from 0 to 100.");
-      return money && !/^[a-z]{3}$/i.test(money.currency) ? i18n.t("Enter a currency code, such as EUR or USD.") : "";
+      return money?.currency && !/^[a-z]{3}$/i.test(money.currency)
+        ? i18n.t("Enter a currency code, such as EUR or USD.")
+        : "";
     }
     case "date":
     case "instant":
