@@ -3,6 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { api, fetchPage, ifMatch, Problem } from "./client";
 import { serverText } from "./errorText";
 import type { Api, Entity, Item } from "./types";
+import { fetchAll } from "./users";
 
 // WriteResult is the response to an edit. Its node and seq identify the edit.
 export type WriteResult = Api["WriteResult"];
@@ -140,7 +141,7 @@ export function useSiteName(): (node: number | undefined) => string {
 export const useUsers = () =>
   useQuery({
     queryKey: ["list", "user", "names"],
-    queryFn: ({ signal }) => fetchPage("user", { fields: "name,email,active", limit: 500 }, signal),
+    queryFn: async ({ signal }) => ({ items: await fetchAll("user", { fields: "name,email,active" }, signal) }),
     staleTime: 600_000,
   });
 

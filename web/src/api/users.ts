@@ -38,13 +38,18 @@ const toUser = (it: Item): User => ({
   successor: asString(it.successor),
 });
 
-// fetchAll fetches every record of an entity. Use it only for small entities.
-export async function fetchAll(entity: string, params: Record<string, string>, signal?: AbortSignal): Promise<Item[]> {
+// fetchAll fetches every record of a list, or the first max. Without max, use it only for small entities.
+export async function fetchAll(
+  entity: string,
+  params: Record<string, string>,
+  signal?: AbortSignal,
+  max = Infinity,
+): Promise<Item[]> {
   const out: Item[] = [];
   for (let cursor: string | undefined; ; ) {
-    const result = await fetchPage(entity, { ...params, limit: 500, cursor }, signal);
+    const result = await fetchPage(entity, { ...params, limit: Math.min(500, max - out.length), cursor }, signal);
     out.push(...result.items);
-    if (!result.next) return out;
+    if (!result.next || out.length >= max) return out;
     cursor = result.next;
   }
 }

@@ -1,7 +1,8 @@
 import { i18n } from "@lingui/core";
-import { keepPreviousData, useQueries, useQuery } from "@tanstack/react-query";
+import { keepPreviousData, useQueries } from "@tanstack/react-query";
 import { fetchPage } from "../../api/client";
 import { useSession } from "../../api/currentUser";
+import { useUsers } from "../../api/records";
 import type { Entity, Field, Item, Schema } from "../../api/types";
 import { titleFieldNames, titleOf } from "../../ui/title";
 import { addDays, dayOf, startOfDay } from "./days";
@@ -136,11 +137,7 @@ function toEntry(source: Source, item: Item): Entry {
 // useColleagues returns all users and identifies the signed-in user.
 export function useColleagues() {
   const session = useSession();
-  const users = useQuery({
-    queryKey: ["list", "user", "names"],
-    queryFn: ({ signal }) => fetchPage("user", { fields: "name,email", limit: 500 }, signal),
-    staleTime: 600_000,
-  });
+  const users = useUsers();
   const all = users.data?.items ?? [];
   return { all, me: all.find((u) => u.email === session.data?.actor), ready: !users.isPending && !session.isPending };
 }

@@ -316,13 +316,12 @@ function Conversation({ supportCase }: { supportCase: Item }) {
 
 // ReassignSelect assigns a case to a user or a queue. Assigning it to a queue clears the owner.
 function ReassignSelect({ onChoose }: { onChoose: (fields: Fields) => void }) {
-  const namesQuery = (entity: string) => ({
-    queryKey: ["list", entity, "names"],
-    queryFn: ({ signal }: { signal: AbortSignal }) => fetchPage(entity, { fields: "name,email", limit: 500 }, signal),
+  const users = useUsers();
+  const queues = useQuery({
+    queryKey: ["list", "queue", "names"],
+    queryFn: ({ signal }) => fetchPage("queue", { fields: "name", limit: 500 }, signal),
     staleTime: 600_000,
   });
-  const users = useQuery(namesQuery("user"));
-  const queues = useQuery(namesQuery("queue"));
   const toOptions = (items: Item[] | undefined, kind: string) =>
     (items ?? []).map((item) => ({ value: `${kind}/${item.id}`, label: String(item.name) }));
   return (
