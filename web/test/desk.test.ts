@@ -1,5 +1,6 @@
-import { expect } from "vitest";
-import { axeViolations, test } from "./browser";
+import { expect, onTestFinished } from "vitest";
+import { axeViolations, signIn, test } from "./browser";
+import { startCluster } from "./cluster";
 
 test("a new case is assigned and resolved before its deadline", async ({ cluster, open }) => {
   const create = (node: string, entity: string, fields: Record<string, string>) =>
@@ -44,6 +45,42 @@ test("a new case is assigned and resolved before its deadline", async ({ cluster
     resolution: "Rinse it with fresh water.",
     responded_at: expect.any(String),
   });
+});
+
+test("with hundreds of open cases, the counts are exact and the most urgent come first", async ({ browser }) => {
+  const [cluster, stop] = await startCluster(1, 0);
+  onTestFinished(stop);
+  await cluster.addUser("sara@example.com", "Sara", "--role", "service", "--site", "sydney");
+  const [sara] = await cluster.list("sydney", "user", 'email == "sara@example.com"');
+  const queue = await cluster.create("m1", "queue", { name: "Repairs" });
+  await cluster.waitForSync();
+  const account = await cluster.create("sydney", "account", { name: "Harbour Lockers", territory: "sydney" });
+  const create = (subject: string, fields: object) => cluster.create("sydney", "case", { subject, account, ...fields });
+  await create("Oldest", { priority: "urgent", owner: sara?.id });
+  await create("Waiting", { priority: "urgent", owner: sara?.id, status: "pending" });
+  for (let i = 0; i < 520; i++) await create(`Case ${i}`, i < 50 ? { owner: sara?.id } : { queue, owner: null });
+  await create("Newest", { priority: "high", queue, owner: null });
+
+  const page = await signIn(browser, cluster.at("sydney"), "sara@example.com");
+  await page.goto("/app/desk");
+  const tabs = page.getByRole("navigation", { name: "Queues" }).getByRole("button");
+  const rows = page.getByRole("list", { name: "Cases by due date" }).getByRole("button");
+  const subjects = () =>
+    rows
+      .locator("span:first-child")
+      .filter({ hasNotText: /^(Urgent|High)$/ })
+      .allTextContents();
+  await expect
+    .poll(async () => (await tabs.allInnerTexts()).map((text) => text.replace(/\s+/g, " ")))
+    .toEqual(["All open cases 523", "My cases 52", "Unassigned 471", "Repairs 471"]);
+  await expect.poll(async () => (await subjects()).slice(0, 3)).toEqual(["Oldest", "Newest", "Case 0"]);
+  await tabs.nth(1).click();
+  await expect.poll(async () => (await subjects()).slice(0, 2)).toEqual(["Oldest", "Case 0"]);
+  await rows.getByText("Show more").click();
+  await expect.poll(async () => (await subjects()).slice(50)).toEqual(["Case 49", "Waiting"]);
+  if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/desk-many.png` });
+  expect(await axeViolations(page)).toEqual([]);
+  await page.context().close();
 });
 
 test("a caller is identified regardless of the phone number's format", async ({ cluster, open }) => {

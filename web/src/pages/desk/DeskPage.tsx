@@ -2,9 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button } from "@mantine/core";
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { useEffect, useLayoutEffect, useRef, useState } from "react";
-import { useSession } from "../../api/currentUser";
 import { useEntity, useItem } from "../../api/hooks";
-import { useUsers } from "../../api/records";
 import type { RecordRef } from "../../api/types";
 import { CustomerSummary } from "../../ui/CustomerSummary";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -13,7 +11,7 @@ import { Icon } from "../../ui/Icon";
 import { EmptyState, PageHeader, RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
 import { ChoiceTag } from "../../ui/Tag";
 import { CaseDetail } from "./CaseDetail";
-import { maxCases, type OpenCase, useOpenCases } from "./cases";
+import { casesPerPage, type OpenCase, useOpenCases, useTabCounts } from "./cases";
 import { Deadline } from "./Deadline";
 import css from "./desk.module.css";
 
@@ -22,27 +20,14 @@ interface DeskSearch {
   case?: string;
 }
 
-// useQueueFilter returns a function that reports whether a case belongs on a tab.
-function useQueueFilter() {
-  const me = useSession().data?.user?.id;
-  const deactivated = new Set(useUsers().data?.items.flatMap((u) => (u.active === false ? [u.id] : [])));
-  return (c: OpenCase, queue: string | undefined): boolean => {
-    if (!queue) return true;
-    const owner = c.owner as string | undefined;
-    if (queue === "mine") return owner === me;
-    if (queue === "free") return !owner || deactivated.has(owner);
-    return (c.queue as RecordRef | undefined)?.id === queue;
-  };
-}
-
 // DeskPage is the help desk. It lists the open cases by due date next to the selected case.
 export function DeskPage() {
   const search = useSearch({ from: "/desk" });
   const navigate = useNavigate();
-  const list = useOpenCases();
-  const inQueue = useQueueFilter();
-  const allCases = list.data?.cases ?? [];
-  const cases = allCases.filter((c) => inQueue(c, search.queue));
+  const [limit, setLimit] = useState(casesPerPage);
+  const list = useOpenCases(search.queue, limit);
+  const counts = useTabCounts();
+  const cases = list.data ?? [];
   // Remember the selection, so that a new case at the top of the list does not become selected while the
   // user is answering another one.
   const [lastSelectedID, setLastSelectedID] = useState<string>();
@@ -55,40 +40,46 @@ export function DeskPage() {
   }, []);
   useCaseHotkeys(cases, selectedID, (id) => updateSearch({ case: id }));
 
-  const queues = new Map(allCases.flatMap((c) => (c.queue ? [[(c.queue as RecordRef).id, c.queue as RecordRef]] : [])));
-  const queueOptions: [string | undefined, string][] = [
-    [undefined, i18n.t("All open cases")],
-    ["mine", i18n.t("My cases")],
-    ["free", i18n.t("Unassigned")],
-    ...[...queues.values()].map((q): [string, string] => [q.id, q.title]),
+  const tabs: [queue: string | undefined, label: string, count: number | undefined][] = [
+    [undefined, i18n.t("All open cases"), counts.all],
+    ["mine", i18n.t("My cases"), counts.mine],
+    ["free", i18n.t("Unassigned"), counts.free],
+    ...counts.queues.map((q): [string, string, number] => [q.id, q.title, q.count]),
   ];
+  const total = tabs.find(([queue]) => queue === search.queue)?.[2] ?? Infinity;
+  const showMore = cases.length === limit && limit < total ? () => setLimit(limit + casesPerPage) : undefined;
+  const error = (list.data ? null : list.error) ?? counts.error;
   const account = selected?.account as RecordRef | undefined;
   const contact = selected?.contact as RecordRef | undefined;
   const customer = account ?? contact;
   return (
     <div className={css.page}>
-      <PageHeader
-        title={i18n.t("Help desk")}
-        note={(list.data?.count ?? 0) > maxCases && i18n.t("Showing the first {n}.", { n: maxCases })}
-        actions={<NewButton entity="case" />}
-      />
+      <PageHeader title={i18n.t("Help desk")} actions={<NewButton entity="case" />} />
       <TabBar label={i18n.t("Queues")}>
-        {queueOptions.map(([queue, label]) => (
+        {tabs.map(([queue, label, count]) => (
           <Tab
             key={queue ?? ""}
             active={search.queue === queue}
-            count={list.data && allCases.filter((c) => inQueue(c, queue)).length}
-            onClick={() => updateSearch({ queue, case: undefined })}
+            count={count}
+            onClick={() => {
+              setLimit(casesPerPage);
+              updateSearch({ queue, case: undefined });
+            }}
           >
             {label}
           </Tab>
         ))}
       </TabBar>
-      {list.error && !list.data && <ErrorAlert error={list.error} />}
+      {error && <ErrorAlert error={error} />}
       <div className={css.desk} data-chosen={search.case ? true : undefined}>
         <div className={css.list}>
           {list.data ? (
-            <CaseList cases={cases} selectedID={selectedID} onChoose={(id) => updateSearch({ case: id })} />
+            <CaseList
+              cases={cases}
+              selectedID={selectedID}
+              onChoose={(id) => updateSearch({ case: id })}
+              onShowMore={showMore}
+            />
           ) : (
             <RowsSkeleton rows={8} />
           )}
@@ -143,10 +134,12 @@ function CaseList({
   cases,
   selectedID,
   onChoose,
+  onShowMore,
 }: {
   cases: OpenCase[];
   selectedID?: string;
   onChoose: (id: string) => void;
+  onShowMore?: () => void; // undefined if all cases are shown
 }) {
   const entity = useEntity("case");
   const list = useRef<HTMLUListElement>(null);
@@ -184,6 +177,13 @@ function CaseList({
           </button>
         </li>
       ))}
+      {onShowMore && (
+        <li>
+          <button type="button" onClick={onShowMore}>
+            <span className={css.subject}>{i18n.t("Show more")}</span>
+          </button>
+        </li>
+      )}
     </ul>
   );
 }

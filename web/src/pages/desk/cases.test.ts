@@ -17,5 +17,11 @@ test("sorts cases by due date, with those waiting on the customer last", () => {
     }),
     openCase("respond", { respond_by: "2026-01-04T00:00:00Z", resolve_by: "2026-01-09T00:00:00Z" }),
   ];
-  expect(cases.sort(compareByDueDate).map((c) => c.id)).toEqual(["respond", "resolve", "pressing", "old", "waits"]);
+  expect(cases.sort(compareByDueDate(["normal", "urgent"])).map((c) => c.id)).toEqual([
+    "respond",
+    "resolve",
+    "pressing",
+    "old",
+    "waits",
+  ]);
 });

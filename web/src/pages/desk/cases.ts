@@ -1,7 +1,11 @@
 import { useQuery } from "@tanstack/react-query";
 import { api, fetchPage } from "../../api/client";
+import { useSession } from "../../api/currentUser";
 import { useEntity, useSchema } from "../../api/hooks";
+import { useReportResult } from "../../api/reports";
 import type { Item, RecordRef } from "../../api/types";
+import { fetchAll } from "../../api/users";
+import { quoted } from "../../ui/filter/text";
 
 // OpenCase is an open case with its next SLA target.
 export interface OpenCase extends Item {
@@ -9,7 +13,7 @@ export interface OpenCase extends Item {
   nextStep: "respond" | "resolve" | "wait";
 }
 
-const fields = "number,subject,status,priority,account,queue,owner,respond_by,resolve_by,responded_at";
+const fields = "number,subject,status,priority,account,respond_by,resolve_by,responded_at,created_at";
 
 // toOpenCase adds the next SLA target to a case: first the response, then the resolution. No resolution is
 // due while the case is waiting on the customer.
@@ -23,32 +27,77 @@ export function toOpenCase(item: Item): OpenCase {
   };
 }
 
-const priorityOrder = ["urgent", "high", "normal", "low"];
-
 // compareByDueDate orders cases by due date, then priority, then age. Cases waiting on the customer come
-// last.
-export function compareByDueDate(a: OpenCase, b: OpenCase): number {
-  const waitingOrder = Number(a.nextStep === "wait") - Number(b.nextStep === "wait");
-  const due = (a.due ? Date.parse(a.due) : 9e15) - (b.due ? Date.parse(b.due) : 9e15);
-  const priority = priorityOrder.indexOf(String(a.priority)) - priorityOrder.indexOf(String(b.priority));
-  return waitingOrder || due || priority || String(a.created_at).localeCompare(String(b.created_at));
+// last. priorities lists the values in ascending order.
+export const compareByDueDate =
+  (priorities: string[]) =>
+  (a: OpenCase, b: OpenCase): number => {
+    const waitingOrder = Number(a.nextStep === "wait") - Number(b.nextStep === "wait");
+    const due = (a.due ? Date.parse(a.due) : 9e15) - (b.due ? Date.parse(b.due) : 9e15);
+    const priority = priorities.indexOf(String(b.priority)) - priorities.indexOf(String(a.priority));
+    return waitingOrder || due || priority || String(a.created_at).localeCompare(String(b.created_at));
+  };
+
+// The node can sort the cases for each next step, but not all of them together.
+const responseIsDue = "responded_at == null && respond_by != null";
+const toRespond = { filter: responseIsDue, sort: "respond_by,-priority,created_at" };
+const toResolve = { filter: `!(${responseIsDue}) && status != "pending"`, sort: "resolve_by,-priority,created_at" };
+const toWaitFor = { filter: `!(${responseIsDue}) && status == "pending"`, sort: "-priority,created_at" };
+
+// tabFilter returns the filter of a tab: "mine", "free" (unassigned) or a queue's ID.
+function tabFilter(tab: string, me: string | undefined): string {
+  if (tab === "mine") return me ? `owner == "${me}"` : "id == null";
+  return tab === "free" ? "owner.active != true" : `queue == ${quoted(tab)}`;
 }
 
-export const maxCases = 500;
+export const casesPerPage = 40;
 
-export function useOpenCases() {
-  const filter = useEntity("case")?.work?.open;
+// useOpenCases returns the open cases of a tab, or of all tabs, that are due first, up to limit.
+export function useOpenCases(tab: string | undefined, limit: number) {
+  const entity = useEntity("case");
+  const session = useSession();
+  const conditions = [entity?.work?.open, tab && tabFilter(tab, session.data?.user?.id)].filter(Boolean);
+  const priorities = entity?.fields.find((f) => f.name === "priority")?.options?.map((o) => o.value) ?? [];
   return useQuery({
-    queryKey: ["list", "case", "desk", filter],
-    enabled: useSchema().isSuccess,
+    queryKey: ["list", "case", "desk", tab, conditions, limit],
+    enabled: useSchema().isSuccess && !session.isPending,
+    placeholderData: (data, previous) => (previous?.queryKey[3] === tab ? data : undefined),
     queryFn: async ({ signal }) => {
-      const response = await fetchPage("case", { filter, fields, expand: "account,queue", limit: maxCases }, signal);
-      return {
-        cases: response.items.map(toOpenCase).sort(compareByDueDate),
-        count: response.count ?? response.items.length,
+      const first = ({ filter, sort }: typeof toRespond) => {
+        const query = { filter: [...conditions, filter].join(" && "), sort, fields, expand: "account" };
+        return fetchAll("case", query, signal, limit);
       };
+      const items = (await Promise.all([first(toRespond), first(toResolve)])).flat();
+      if (items.length < limit) items.push(...(await first(toWaitFor)));
+      const unique = new Map(items.map((item) => [item.id, item])); // a case can change between the requests
+      return [...unique.values()].map(toOpenCase).sort(compareByDueDate(priorities)).slice(0, limit);
     },
   });
+}
+
+// useTabCounts returns the number of open cases in all, for the user, without an owner, and in each queue that has any.
+export function useTabCounts() {
+  const entity = useEntity("case");
+  const session = useSession();
+  const countOf = (tab: string) => `count(where ${tabFilter(tab, session.data?.user?.id)}) as ${tab}`;
+  const measure = ["count", countOf("mine"), countOf("free")].join(",");
+  const params = {
+    entity: entity && !session.isPending ? "case" : "",
+    filter: entity?.work?.open,
+    group: "queue",
+    measure,
+  };
+  const { data, error } = useReportResult(params);
+  const rows = (data?.data.rows ?? []) as [RecordRef | null, number][];
+  const queues = rows.flatMap(([queue, count]) => (queue ? [{ ...queue, count }] : []));
+  const [, all, mine, free] = (data?.data.totals ?? []) as number[];
+  return {
+    all,
+    mine,
+    free,
+    queues: queues.sort((a, b) => String(a.title).localeCompare(b.title)),
+    error: data ? null : error,
+  };
 }
 
 // fillPlaceholders replaces {customer}, {number} and {agent} in a saved reply. A placeholder without a value stays, so
