@@ -109,11 +109,12 @@ func (tx *Tx) recountAndListBucket(bucket byte) []RecordKey {
 	for k, _ := countCursor.First(); len(k) == 2; k, _ = countCursor.Next() {
 		tx.counts.changed[crm.EntityID(binary.BigEndian.Uint16(k))] = 0
 	}
-	live := tx.topBucket(bucketLive)
-	c := live.Cursor()
-	for name, _ := c.First(); len(name) == 2; name, _ = c.Next() {
-		e := crm.EntityID(binary.BigEndian.Uint16(name))
-		ids := live.Bucket(name).Cursor()
+	for _, e := range tx.entities() {
+		live := tx.liveBucket(e)
+		if live == nil {
+			continue
+		}
+		ids := live.Cursor()
 		for id, _ := ids.First(); id != nil; id, _ = ids.Next() {
 			tx.counts.changed[e]++
 			if len(id) == idSize && id[idSize-1] == bucket {

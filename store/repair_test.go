@@ -435,3 +435,21 @@ func TestRecomputeDigests(t *testing.T) {
 		}
 	}
 }
+
+// Until a checkpoint, the bucket of an entity's first records exists only in the write-ahead log.
+func TestDropBucket_SeesEntitiesThatOnlyTheLogHas(t *testing.T) {
+	db := reopen(t, openBaseWithSchema(t), Options{NoSync: true, WriteAheadLog: true})
+	dropped := account(1, 16, 2, "Dropped")
+	put(t, db, dropped, account(2, 17, 3, "Kept"))
+	update(t, db, func(tx *Tx) error {
+		if !slices.Contains(tx.entities(), entityAccount) {
+			t.Errorf("entities = %v, want the accounts too", tx.entities())
+		}
+		n, err := tx.DropBucket(16, RecordKey{entityAccount, dropped.ID}.digestBucket())
+		if n != 1 {
+			t.Errorf("dropped %d records, want 1", n)
+		}
+		return err
+	})
+	checkBase(t, db)
+}

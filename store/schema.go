@@ -295,17 +295,21 @@ func (tx *Tx) rowsCurrent() (bool, error) {
 // entities returns the IDs of the entities that have, or had, records.
 func (tx *Tx) entities() []crm.EntityID {
 	seen := map[crm.EntityID]bool{}
-	for _, b := range []bucket{bucketLive, bucketDead} {
-		c := tx.topBucket(b).Cursor()
-		for k, _ := c.Seek(nil); len(k) >= 2; {
-			e := crm.EntityID(binary.BigEndian.Uint16(k))
-			seen[e] = true
-			next := prefixEnd(entityKey(e))
-			if next == nil {
-				break
-			}
-			k, _ = c.Seek(next)
+	_ = tx.topBucket(bucketLive).ForEachBucket(func(name []byte) error { // fails only if this function does
+		if len(name) >= 2 {
+			seen[crm.EntityID(binary.BigEndian.Uint16(name))] = true
 		}
+		return nil
+	})
+	c := tx.topBucket(bucketDead).Cursor()
+	for k, _ := c.First(); len(k) >= 2; {
+		e := crm.EntityID(binary.BigEndian.Uint16(k))
+		seen[e] = true
+		next := prefixEnd(entityKey(e))
+		if next == nil {
+			break
+		}
+		k, _ = c.Seek(next)
 	}
 	return slices.Sorted(maps.Keys(seen))
 }

@@ -284,7 +284,8 @@ type Cursor interface {
 	Prev() (k, v []byte)
 }
 
-// Cursor returns a cursor that is not positioned yet.
+// Cursor returns a cursor that is not positioned yet. It misses nested buckets that only the write-ahead log has, so
+// list those with [Table.ForEachBucket].
 func (t *Table) Cursor() Cursor {
 	var c Cursor = emptyCursor{}
 	switch {
