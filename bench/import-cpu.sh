@@ -2,7 +2,8 @@
 # Usage: import-cpu.sh ROWS BINARY...
 #
 # For each binary, imports ROWS accounts into three masters and two branches that all hold them. Prints the CPU time
-# until every node has them, and its ratio to that of the first binary. Needs Linux, Python 3 and curl.
+# until every node has them, and its ratio to that of the first binary. Then restarts the nodes, and times a branch's first
+# list by a field without an index. Needs Linux, Python 3 and curl.
 #
 # PORT is the first of five HTTP ports. If PROFILE is a directory, it gets CPU profiles of the last binary.
 set -euo pipefail
@@ -35,15 +36,23 @@ profile() {
 			"$(address m1)/api/v1/status/profile?kind=cpu&duration=10s"
 	done
 }
-
-for binary; do
-	shift
+start() {
 	"$binary" dev --sites 2 --accounts 0 --http-port "${PORT:-18700}" --dir "$dir/nodes" >"$dir/output" &
 	cluster=$!
 	until grep -qs Ctrl-C "$dir/output"; do
 		kill -0 "$cluster"
 		sleep 0.3
 	done
+}
+stop() {
+	kill "$cluster"
+	wait "$cluster" || true
+	rm "$dir/output"
+}
+
+for binary; do
+	shift
+	start
 	nodes=$(awk '$2 == "master" || $2 == "replica" { print $1 }' "$dir/output")
 	if [ -n "${PROFILE:-}" ] && [ $# = 0 ]; then profile; fi &
 	profiler=$!
@@ -69,7 +78,13 @@ for binary; do
 	first=${first:-$ticks}
 	ratio=$(awk "BEGIN { printf \"%.2f\", $ticks / $first }")
 	echo "$binary: $((ticks / $(getconf CLK_TCK))) s of CPU time, ratio $ratio, $elapsed s elapsed, $memory MiB peak"
-	kill "$cluster"
-	wait "$cluster" || true
-	rm -r "$dir"/{nodes,output,imported}
+	stop
+
+	start
+	branch=$(awk '$2 == "replica" { print $1; exit }' "$dir/output")
+	curl -sSf -o /dev/null -w "$binary: first list in %{time_total} s\n" \
+		-H "Authorization: Bearer $(cat "$dir/nodes/$branch/admin.token")" \
+		"$(address "$branch")/api/v1/account?sort=-annual_revenue&limit=50"
+	stop
+	rm -r "$dir"/{nodes,imported}
 done
