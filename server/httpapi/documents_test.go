@@ -104,9 +104,9 @@ func TestDocumentPDF(t *testing.T) {
 	m.do(t, "ivo@example.com", "GET", path, "", 403)
 	m.do(t, "system", "PATCH", "/api/v1/permission/"+permission, `{"read":"own","hidden":null}`, 200)
 	m.do(t, "ivo@example.com", "GET", path, "", 403)
-	m.do(t, "system", "PATCH", "/api/v1/account/"+account, `{"name":"北京"}`, 200)
+	m.do(t, "system", "PATCH", "/api/v1/account/"+account, `{"name":"ሰላም"}`, 200)
 	draft := "/api/v1/invoice/" + m.create(t, "system", "invoice", `{"account":%q,"invoice_date":"2026-03-05","currency":"EUR"}`, account)
-	wantTexts(t, m.do(t, letterWriter, "GET", draft+"/pdf", "", 400), "U+5317", "pdf_fonts")
+	wantTexts(t, m.do(t, letterWriter, "GET", draft+"/pdf", "", 400), "U+1230", "pdf_fonts")
 	wantTexts(t, m.do(t, letterWriter, "GET", draft+"/warnings", "", 200), `"font"`)
 }
 
@@ -115,7 +115,7 @@ func TestMailMerge(t *testing.T) {
 	other := m.create(t, "system", "account", `{"name":"Nowhere","territory":"lis"}`)
 	m.create(t, "system", "contact", `{"last_name":"Adams","account":%q,"owner":%q,"mailing_address":{"street":"10 High St","city":"Leeds","postal_code":"LS1 4AB","country":"UK"}}`, other, user)
 	m.create(t, "system", "contact", `{"last_name":"Blank","account":%q,"owner":%q}`, other, user)
-	m.create(t, "system", "contact", `{"last_name":"北京","account":%q,"owner":%q}`, account, user)
+	m.create(t, "system", "contact", `{"last_name":"ሰላም","account":%q,"owner":%q}`, account, user)
 	theirs := m.create(t, "system", "contact", `{"last_name":"Theirs","account":%q}`, other)
 	m.create(t, letterWriter, "message_template", `{"name":"Hello","subject":"News","body":"<p>Dear {{ recipient.first_name }}</p>"}`)
 	m.create(t, letterWriter, "message_template", `{"name":"Hello","language":"fr","subject":"Nouvelles","body":%q}`,
@@ -134,7 +134,7 @@ func TestMailMerge(t *testing.T) {
 		skipped = append(skipped, s.Title+" "+s.Reason)
 	}
 	pages := pdfPages(t, "letters", preview.PDF)
-	if len(preview.Letters) != 2 || len(pages) != 3 || !slices.Equal(skipped, []string{"Theirs not_exportable", "Blank no_address", "北京 unprintable"}) {
+	if len(preview.Letters) != 2 || len(pages) != 3 || !slices.Equal(skipped, []string{"Theirs not_exportable", "Blank no_address", "ሰላም unprintable"}) {
 		t.Fatalf("got letters %v on %d pages, and skipped %q", preview.Letters, len(pages), skipped)
 	}
 	wantTexts(t, pages[0]+fmt.Sprint(preview.Letters[0].Missing), "Adams|10 High St|Leeds|LS1 4AB|United Kingdom", "News|Dear", "[recipient.first_name]")
