@@ -154,7 +154,11 @@ func (s *scrubStep) checkEntries(at scrubPosition) (scrubPosition, error) {
 		for _, name := range path[1:] {
 			key = append(key, name...)
 		}
-		return s.checkEntry(rule, append(key, k...), v)
+		key = append(key, k...)
+		if err := rule.check(key, v); err != nil && !s.t.kv.IsSuperseded(path, k) { // it may have been repaired during the round
+			return s.reportEntry(rule, key, err)
+		}
+		return s.ctx.Err()
 	}
 	w.OnCorrupt = func(path [][]byte, keys boltfile.KeyRange, err error) error {
 		next.phase = scrubEntriesCorrupt
@@ -179,11 +183,7 @@ func clonePath(path [][]byte, key []byte) [][]byte {
 	return out
 }
 
-func (s *scrubStep) checkEntry(r *bucketRule, k, v []byte) error {
-	err := r.check(k, v)
-	if err == nil {
-		return s.ctx.Err()
-	}
+func (s *scrubStep) reportEntry(r *bucketRule, k []byte, err error) error {
 	if len(k) == recordKeySize && r.keySize == recordKeySize && r.bucket != bucketRefused { // a refused record does not exist
 		return s.reportRecordf(0, r.bucket, recordKeyAt(k), "%v", err)
 	}

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -95,4 +96,22 @@ func (t *Tx) Walk(v boltfile.Visitor) error {
 	}
 	defer r.Close()
 	return boltfile.Walk(r, t.bolt, t.f.pageSize, v)
+}
+
+// IsSuperseded reports whether the write-ahead log has replaced or deleted a key that [Tx.Walk] has visited in a bucket
+// that is not packed. The next checkpoint discards the value that bbolt has.
+func (t *Tx) IsSuperseded(bucket [][]byte, key []byte) bool {
+	if t.snapshot == nil || len(bucket) == 0 {
+		return false
+	}
+	path := Path{Top: string(bucket[0]), Nested: string(bytes.Join(bucket[1:], nil))}
+	for _, tree := range t.openTable(path, nil).layers() {
+		if tree == nil {
+			continue
+		}
+		if _, ok := btreeOf(tree).Get(treeKey(key)); ok {
+			return true
+		}
+	}
+	return t.activeBuffer().cleared[path.Top] || t.snapshot.frozen.cleared[path.Top]
 }
