@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -42,6 +43,16 @@ func (g memoryCgroup) launcher() []string {
 		return nil
 	}
 	return []string{"sh", "-c", `echo $$ >"$0" && exec "$@"`, filepath.Join(g.dir, "cgroup.procs")}
+}
+
+var killCount = regexp.MustCompile(`(?m)^oom_kill [1-9]`)
+
+// hasKilled reports whether the system has killed a process of the group for lack of memory.
+func (g memoryCgroup) hasKilled() bool {
+	return g.dir != "" && slices.ContainsFunc([]string{"memory.events", "memory.oom_control"}, func(name string) bool {
+		text, _ := os.ReadFile(filepath.Join(g.dir, name)) // each version of control groups has one of the files
+		return killCount.Match(text)
+	})
 }
 
 // remove deletes the group, whose processes must have ended. It does nothing for the zero value.

@@ -66,7 +66,10 @@ func (b *bench) measureWorkday(ctx context.Context) (err error) {
 	served := 0
 	for _, users := range b.workday.users {
 		ok, err := b.tryUsers(ctx, w, users)
-		if err != nil {
+		if err != nil && ctx.Err() == nil && w.cgroup.hasKilled() {
+			b.add(row{operation: opWorkday, clients: users, ours: "the branch ran out of memory and was killed"})
+			_, w.branch = w.branch.stop(), nil // reports the signal
+		} else if err != nil {
 			return fmt.Errorf("%d users: %w", users, err)
 		}
 		if !ok {
