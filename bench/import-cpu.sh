@@ -2,7 +2,7 @@
 # Usage: import-cpu.sh ROWS BINARY...
 #
 # For each binary, imports ROWS accounts into three masters and two branches that all hold them. Prints the CPU time
-# until every node has them, and its ratio to that of the first binary. Then restarts the nodes, and times a branch's first
+# until every node has them, and its ratio to that of the first binary. Then starts a branch again, and times its first
 # list by a field without an index. Needs Linux, Python 3 and curl.
 #
 # PORT is the first of five HTTP ports. If PROFILE is a directory, it gets CPU profiles of the last binary.
@@ -36,23 +36,15 @@ profile() {
 			"$(address m1)/api/v1/status/profile?kind=cpu&duration=10s"
 	done
 }
-start() {
+
+for binary; do
+	shift
 	"$binary" dev --sites 2 --accounts 0 --http-port "${PORT:-18700}" --dir "$dir/nodes" >"$dir/output" &
 	cluster=$!
 	until grep -qs Ctrl-C "$dir/output"; do
 		kill -0 "$cluster"
 		sleep 0.3
 	done
-}
-stop() {
-	kill "$cluster"
-	wait "$cluster" || true
-	rm "$dir/output"
-}
-
-for binary; do
-	shift
-	start
 	nodes=$(awk '$2 == "master" || $2 == "replica" { print $1 }' "$dir/output")
 	if [ -n "${PROFILE:-}" ] && [ $# = 0 ]; then profile; fi &
 	profiler=$!
@@ -78,13 +70,20 @@ for binary; do
 	first=${first:-$ticks}
 	ratio=$(awk "BEGIN { printf \"%.2f\", $ticks / $first }")
 	echo "$binary: $((ticks / $(getconf CLK_TCK))) s of CPU time, ratio $ratio, $elapsed s elapsed, $memory MiB peak"
-	stop
+	kill "$cluster"
+	wait "$cluster" || true
 
-	start
 	branch=$(awk '$2 == "replica" { print $1; exit }' "$dir/output")
+	url=$(address "$branch")
+	"$binary" serve --dir "$dir/nodes/$branch" --http "${url#http://}" --gossip "" >"$dir/log" 2>&1 &
+	node=$!
+	until curl -sf -o /dev/null "$url/readyz"; do
+		kill -0 "$node" || { cat "$dir/log" >&2; exit 1; }
+		sleep 0.1
+	done
 	curl -sSf -o /dev/null -w "$binary: first list in %{time_total} s\n" \
-		-H "Authorization: Bearer $(cat "$dir/nodes/$branch/admin.token")" \
-		"$(address "$branch")/api/v1/account?sort=-annual_revenue&limit=50"
-	stop
-	rm -r "$dir"/{nodes,imported}
+		-H "Authorization: Bearer $(cat "$dir/nodes/$branch/admin.token")" "$url/api/v1/account?sort=-annual_revenue&limit=50"
+	kill "$node"
+	wait "$node" || true
+	rm -r "$dir"/{nodes,output,imported}
 done
