@@ -58,7 +58,7 @@ export function useOpenCases(tab: string | undefined, limit: number) {
   const session = useSession();
   const conditions = [entity?.work?.open, tab && tabFilter(tab, session.data?.user?.id)].filter(Boolean);
   const priorities = entity?.fields.find((f) => f.name === "priority")?.options?.map((o) => o.value) ?? [];
-  return useQuery({
+  return useQuery<OpenCase[]>({
     queryKey: ["list", "case", "desk", tab, conditions, limit],
     enabled: useSchema().isSuccess && !session.isPending,
     placeholderData: (data, previous) => (previous?.queryKey[3] === tab ? data : undefined),
