@@ -38,7 +38,8 @@ const (
 const (
 	requiredUsers  = 500
 	goalUsers      = 2000
-	workdaySamples = 12 // per number of users
+	workdaySamples = 12      // per number of users
+	clientMemory   = 8 << 30 // bytes for the clients and the master, whose heap grows with the length of the day
 )
 
 // workdayOptions sets the load of the working day.
@@ -89,6 +90,7 @@ func (b *bench) tryUsers(ctx context.Context, w *workplace, users int) (served b
 	defer running.Wait()
 	defer cancel()
 	defer debug.SetGCPercent(debug.SetGCPercent(2000)) // the collections of the clients would count as latency of the branch
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(clientMemory))
 	log, start, interval := new(dayLog), time.Now(), b.workday.interval
 	for i, e := range w.staff[:users] {
 		first := start.Add(interval * time.Duration(i) / time.Duration(users))
@@ -143,9 +145,9 @@ func (b *bench) sampleWorkday(ctx context.Context, w *workplace, log *dayLog, us
 		}
 		actions := log.actionsFrom(seen)
 		seen, peakMiB = seen+len(actions), max(peakMiB, mib)
-		fmt.Printf("%d users after %v: %s; %.2f cores, %d MiB (%d not mapped files), %s goroutines, revision %d, %.0f%% steal\n",
+		fmt.Printf("%d users after %v: %s; %.2f cores, %d MiB (%d not mapped files), %s goroutines, revision %d, %d errors, %.0f%% steal\n",
 			users, time.Since(start).Round(time.Second), actions, cores, mib, anonymous,
-			firstGroup(goroutinesMetric, string(metrics)), status.Revision, steal())
+			firstGroup(goroutinesMetric, string(metrics)), status.Revision, log.failureCount(), steal())
 	}
 	return peakMiB, nil
 }

@@ -68,3 +68,9 @@ func (l *dayLog) fail(err error) {
 	defer l.mu.Unlock()
 	l.failures, l.firstFailure = l.failures+1, cmp.Or(l.firstFailure, err)
 }
+
+func (l *dayLog) failureCount() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.failures
+}
