@@ -1,4 +1,4 @@
-import { groupLabel, type Header, type Row, type Shape } from "./shape";
+import { compareGroups, groupLabel, type Header, type Row, type Shape } from "./shape";
 
 // A Crosstab has the first group as rows and the second as columns. Values are identified by key, because
 // names may not be unique.
@@ -10,15 +10,8 @@ interface Crosstab {
 export function crosstabOf(shape: Shape): Crosstab {
   const [rowHeader, columnHeader] = shape.groups as [Header, Header];
   const keyOf = (row: Row) => JSON.stringify(row.groups[1] ?? null);
-  const optionIndex = (value: unknown) => columnHeader.field.options?.findIndex((o) => o.value === value) ?? 0;
-  const compare = (a: unknown, b: unknown) => {
-    if (columnHeader.bucket) return String(a).localeCompare(String(b));
-    return columnHeader.field.kind === "integer"
-      ? Number(a ?? Number.MAX_VALUE) - Number(b ?? Number.MAX_VALUE)
-      : optionIndex(a) - optionIndex(b);
-  };
   const columns = [...new Map(shape.rows.map((row) => [keyOf(row), row.groups[1]]))]
-    .sort(([, a], [, b]) => compare(a, b))
+    .sort(([, a], [, b]) => compareGroups(columnHeader, a, b))
     .map(([key, value]) => ({ key, name: groupLabel(columnHeader, value) }));
   const columnIndex = new Map(columns.map((c, i) => [c.key, i]));
   const lines = new Map<string, Crosstab["lines"][number]>();

@@ -98,3 +98,17 @@ test("an element of a set has its label, and drills down to the records that con
   expect(byTag.rows.map((r) => r.filter)).toEqual(["tags == null", '"vip" in tags']);
   expect(chartOf(byTag).labels).toEqual(["(empty)", "VIP"]);
 });
+
+test("the series of a chart are in the order of their options, even if the first label lacks one", () => {
+  const report = shape("account, stage", "count", [
+    [{ id: "a", title: "Alder" }, "won", 1],
+    [{ id: "b", title: "Birch" }, "new", 2],
+    [{ id: "b", title: "Birch" }, "won", 3],
+  ]);
+  const options = [{ value: "new" }, { value: "won" }];
+  report.groups = report.groups.map((g, i) => (i ? { ...g, field: { ...g.field, options } } : g));
+  expect(chartOf(report).series.map((s) => s.values)).toEqual([
+    [null, 2],
+    [1, 3],
+  ]);
+});

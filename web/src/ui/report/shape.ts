@@ -316,3 +316,11 @@ function equalsFilter(kind: string, path: string, value: unknown): string {
       return `${path} == ${quoted(String(value))}`;
   }
 }
+
+// compareGroups orders the values of a second group. The rows are ordered by it only within each value of the first.
+export function compareGroups({ bucket, field }: Header, a: unknown, b: unknown): number {
+  if (bucket) return String(a).localeCompare(String(b));
+  if (field.kind === "integer") return Number(a ?? Number.MAX_VALUE) - Number(b ?? Number.MAX_VALUE);
+  const position = (value: unknown) => field.options?.findIndex((o) => o.value === value) ?? 0;
+  return position(a) - position(b);
+}
