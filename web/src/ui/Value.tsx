@@ -114,9 +114,7 @@ export function textOf(field: Field, value: unknown): string {
 // formatMoney formats an amount with its currency. It passes the amount to the formatter as a string to
 // avoid floating-point rounding.
 export function formatMoney(m: Money): string {
-  const decimals = m.amount.split(".")[1]?.length ?? 0;
-  const digits = { ...(decimals > 2 && { minimumFractionDigits: decimals }), maximumFractionDigits: 9 };
-  return numberFormat({ style: "currency", currency: m.currency, ...digits }).format(
+  return numberFormat({ style: "currency", currency: m.currency, maximumFractionDigits: 9 }).format(
     m.amount as Intl.StringNumericLiteral,
   );
 }

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { beforeAll, expect, test } from "vitest";
 import type { Field, Kind } from "../api/types";
 import { optionsOf, parseNumber, toApiValue, toInputValue, validateInput } from "./inputValue";
+import { formatMoney } from "./Value";
 
 const field = (kind: Kind, overrides: Partial<Field> = {}): Field => ({
   id: 16,
@@ -32,6 +33,30 @@ test.each([
 test("an amount without a currency is left to the node's default", () => {
   const [amount, typed] = [field("decimal", { money: true }), { amount: "500", currency: "" }];
   expect([validateInput(amount, typed), toApiValue(amount, typed)]).toEqual(["", "500"]);
+});
+
+test.each([
+  ["1 999 kr", "SEK", { amount: "1999", currency: "SEK" }],
+  ["$5.50", "CAD", { amount: "5.50", currency: "CAD" }],
+  ["-€200", "EUR", { amount: "-200", currency: "EUR" }],
+  ["sek 700", "", { amount: "700", currency: "SEK" }],
+  ["100 EUR", "SEK", { amount: "100", currency: "EUR" }],
+  ["€200", "SEK", undefined],
+  ["$200", "", undefined],
+  ["2 mio", "EUR", undefined],
+  ["1€50", "EUR", undefined],
+  ["EUR 5 USD", "EUR", undefined],
+])("the amount %j in %j", (amount, currency, want) => {
+  const [money, typed] = [field("decimal", { money: true }), { amount, currency }];
+  expect(validateInput(money, typed) ? undefined : toApiValue(money, typed)).toEqual(want);
+});
+
+test.each([
+  ["12.500", "EUR", "€12.50"],
+  ["0.125", "EUR", "€0.125"],
+  ["12.500", "KWD", "KWD\u00a012.500"],
+])("%s %s has no more zeros than its currency", (amount, currency, want) => {
+  expect(formatMoney({ amount, currency })).toBe(want);
 });
 
 test("values round-trip through the input format", () => {

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import type { Address, Field, Money } from "../api/types";
 import { invalidDateMessage, isIsoDate } from "./dateText";
-import { decimalSeparator } from "./format";
+import { decimalSeparator, numberFormat } from "./format";
 import { mayFollow } from "./stages";
 
 // An InputValue is the raw state of a field's input: a string, or a structured value for some field kinds.
@@ -72,6 +72,27 @@ export function parseNumber(text: string, separator = decimalSeparator()): strin
   return /^[+-]?\d+(\.\d{1,9})?$/.test(normalized) ? normalized.replace(/^\+/, "") : undefined;
 }
 
+const currencyCodes = new Set(Intl.supportedValuesOf("currency"));
+
+// withoutUnit moves a currency code that is typed before or after the number to the currency, and removes a symbol of
+// the selected currency. Any other text stays, and is invalid: a symbol such as $ does not identify a currency.
+function withoutUnit(typed: Money): Money {
+  const parts = /^([+-]?)(\D*?)(\d(?:.*\d)?)(\D*)$/.exec(typed.amount.trim());
+  const [, sign = "", before = "", digits = "", after = ""] = parts ?? [];
+  if (Boolean(before) === Boolean(after)) return typed;
+  const [amount, unit] = [sign + digits, (before + after).trim().toUpperCase()];
+  if (currencyCodes.has(unit)) return { amount, currency: unit };
+  return symbolsOf(typed.currency).includes(unit) ? { ...typed, amount } : typed;
+}
+
+// symbolsOf returns the symbols of a currency in the user's locale, in upper case.
+function symbolsOf(currency: string) {
+  if (!currencyCodes.has(currency)) return [];
+  return (["symbol", "narrowSymbol"] as const)
+    .flatMap((currencyDisplay) => numberFormat({ style: "currency", currency, currencyDisplay }).formatToParts(0))
+    .flatMap((part) => (part.type === "currency" ? part.value.toUpperCase() : []));
+}
+
 // isEmpty reports whether the input is blank.
 export function isEmpty(input: InputValue): boolean {
   if (input === null || input === "") return true;
@@ -89,7 +110,7 @@ export function toApiValue(field: Field, input: InputValue): unknown {
     case "integer":
     case "decimal":
       if (typeof input === "object") {
-        const m = input as Money;
+        const m = withoutUnit(input as Money);
         const amount = parseNumber(m.amount) ?? m.amount;
         return m.currency ? { amount, currency: m.currency.toUpperCase() } : amount; // the node has the default currency
       }
@@ -115,7 +136,7 @@ export function validateInput(field: Field, input: InputValue): string {
     case "integer":
       return /^[+-]?\d+$/.test(parseNumber(text) ?? "") ? "" : i18n.t("Enter a whole number, such as 12.");
     case "decimal": {
-      const money = field.money ? (input as Money) : undefined;
+      const money = field.money ? withoutUnit(input as Money) : undefined;
       if (parseNumber(money ? money.amount : text) === undefined) {
         return invalidNumberMessage();
       }
