@@ -78,16 +78,16 @@ test("a failed sign-out shows an error and keeps the draft", async ({ page }) =>
   expect(await page.locator("input[name=last_name]").inputValue()).toBe("Stayer");
 });
 
-test("a conflict on an amount without a currency asks for the currency", async ({ cluster, page, create }) => {
+test("a conflict on an amount without a currency shows the number", async ({ cluster, page, create }) => {
   const id = await create("lead", { last_name: "Penniless", territory });
   await page.goto(`/app/lead/${id}`);
   await button(page, "Edit").click();
-  await page.locator("input[name=annual_revenue]").fill("12");
+  await page.locator("input[name=annual_revenue]").fill("1234.5");
   await cluster.run("sydney", "record", "update", "lead", id, "annual_revenue=30 EUR");
   await page
     .getByRole("alert")
     .filter({ hasText: "changed this while you were editing" })
-    .getByText("Enter a currency code")
+    .getByText("1,234.5")
     .waitFor();
 });
 
