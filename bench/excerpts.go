@@ -46,8 +46,8 @@ var summaryQuotes = []struct {
 	peer string
 }{
 	{quote{"List at a branch, 80 ms from head office", opUserList + ", round trip 80ms", 1, durationFigure}, fromHeadOffice},
-	{quote{"List over HTTP, median of 50 filters and sorts", opListsMedian, 1, durationFigure}, postgres},
-	{quote{"The worst of those lists", opListsWorst, 1, durationFigure}, postgres},
+	{quote{"List over HTTP, the median ratio of 50 filters and sorts", opListsMedian, 1, durationFigure}, postgres},
+	{quote{"The worst ratio of those lists", opListsWorst, 1, durationFigure}, postgres},
 	{quote{"First list after a start", opFirstList, 1, durationFigure}, postgres},
 	{quote{"Saves at a branch over HTTP, 64 clients", opSaveHTTP, 64, rateFigure}, postgres},
 	{quote{"Commits by three masters over HTTP, 64 clients", opCommitHTTP, 64, rateFigure}, etcd},
@@ -55,7 +55,7 @@ var summaryQuotes = []struct {
 	{quote{"Repeated report over 300,000 order lines, in process", opRevenue, 1, durationFigure}, sqliteDB},
 	{quote{"Durable write, in process", opCommit, 1, durationFigure}, sqliteDB},
 	{quote{"Durable writes in process, 64 clients", opSaveInProcess, 64, rateFigure}, sqliteDB},
-	{quote{"Sync of 100,000 offline edits", opCatchUp, 0, rateFigure}, busyMasters},
+	{quote{"Sync of 100,000 offline edits, against direct commits", opCatchUp, 0, rateFigure}, busyMasters},
 }
 
 var capacityQuotes = []quote{

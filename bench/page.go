@@ -21,14 +21,15 @@ const (
 const pageIntro = `# Benchmark results
 
 Each row compares Tradepost with a peer on the same machine in the same run: its HTTP API with a server over TCP, and
-its calls in process with SQLite. Times are medians for one client.
+its calls in process with SQLite. The first and last rows compare Tradepost with itself. Times are medians for one client.
 `
 
 const detailsIntro = "`make bench`" + ` writes this page; [Benchmarks](../README.md) describes the method. Each section names its date and
 machine. Compare figures only within a section.
 
 A cell such as "1,000/s, 1 ms / 2 ms" gives the rate and the latency at p50 / p99. Unless a section says otherwise, the
-ratio is Tradepost's rate divided by the fastest peer's, or by that of the peer in the required figure.
+ratio is Tradepost's rate divided by the fastest peer's, or by that of the peer in the required figure. A required
+figure is a target that the project must meet, and a goal is one that it aims for. "First" is the time of the first request.
 `
 
 // A page holds the Markdown text of each measured section by title. The results page is the only record of

@@ -26,7 +26,7 @@ const (
 	// writeClients is the number of concurrent writers.
 	writeClients = 64
 	// sustainedRounds is the length of a round of sustained writes, in normal rounds. A node starts a checkpoint after
-	// 8 MiB of log, which a master fills with about 4,000 activities.
+	// 8 MiB of a journal's log, or 16 MiB of a master's.
 	sustainedRounds = 15
 )
 

@@ -30,8 +30,8 @@ func LimitHeap() {
 	}
 }
 
-// columnLimit returns the memory for the columns of lists and reports, in bytes. A node of its own may use an eighth of what
-// its machine or container has, because the garbage collector doubles that and the page cache needs the rest.
+// columnLimit returns the memory for the columns of lists and reports, in bytes. A node that is not hosted may use an eighth
+// of the memory of its machine or container, because the garbage collector doubles that and the page cache needs the rest.
 func columnLimit(hosted bool) int64 {
 	if hosted {
 		return 64 << 20

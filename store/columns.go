@@ -13,7 +13,7 @@ import (
 // DefaultColumnBytes is the default memory limit of Columns.
 const DefaultColumnBytes = 256 << 20
 
-// Columns is an in-memory column cache for reports and lists. The first reads the files, and later ones read
+// Columns is an in-memory column cache for reports and lists. The first query reads the files, and later ones read
 // only the records that changed. The cache is rebuilt after a schema change, after the base or journal
 // file is replaced, and when the change log does not reach back far enough. Columns is safe for concurrent
 // use.

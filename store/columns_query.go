@@ -22,7 +22,7 @@ const (
 	// scansAfterEviction is the number of queries that scan an entity before its evicted columns are loaded again. It limits
 	// the cost of columns that do not fit in the cache.
 	scansAfterEviction = 16
-	// longTextShare is the inverse of the part of the cache that the values of a long text field may take. Their folded
+	// The values of a long text field may take 1/longTextShare of the cache. Their folded
 	// forms take as much again.
 	longTextShare = 8
 )

@@ -8,7 +8,7 @@
 // holds the node's identity, the mutations that the masters have not yet committed (outbox), the committed
 // ones (tail), and the records with the pending mutations applied (overlay).
 //
-// The journal commits to a write-ahead log ([LogPaths]), and moves the writes to bbolt in the background.
+// Both files have a write-ahead log ([LogPaths]), which moves to bbolt in the background. [DB.UpdateDirect] bypasses it.
 //
 // A [Reader] merges the base and the overlay into the view that users see. Its lists share a cache of
 // up to 16 MiB of records per base file.
@@ -24,7 +24,7 @@
 //	Replication state        node, outcome, idempotency, stage
 //	Pending edits            journal*
 //	Reading                  reader* (base and overlay), access* (permissions), subscribers
-//	Queries                  list*, search*, recent, columns* (reports)
+//	Queries                  list*, search*, recent, columns* (reports and lists)
 //	Bulk loading             load, rebuild*
 //	Corruption               check*, scrub, repair
 //

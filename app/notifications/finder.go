@@ -64,7 +64,7 @@ func (f *finder) listUpTo(limit int, entity, sort string, conditions ...string) 
 	return f.listField("", limit, entity, sort, conditions...)
 }
 
-// listField is like listUpTo, but the records may have only their stamp, created_at and the named field, unless that is "".
+// listField is like listUpTo, but the records may have only their stamp, created_at and the named field, if there is one.
 func (f *finder) listField(name string, limit int, entity, sort string, conditions ...string) ([]*crm.Record, error) {
 	where := strings.Join(slices.DeleteFunc(slices.Clone(conditions), func(c string) bool { return c == "" }), " && ")
 	l, visible, err := app.BuiltinList(f.rd.Schema(), entity, where, sort)

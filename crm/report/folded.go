@@ -63,7 +63,7 @@ func (f *foldedTexts) candidates(part string) iter.Seq[uint32] {
 	}
 }
 
-// rarest returns the position of the rarest byte of part. That is except only if part has no other.
+// rarest returns the position of the rarest byte of part. It skips the position except, unless part has one byte.
 func (f *foldedTexts) rarest(part string, except int) (best int) {
 	for i := range len(part) {
 		if best == except || i != except && f.frequency[part[i]] < f.frequency[part[best]] {

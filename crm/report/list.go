@@ -65,7 +65,7 @@ func (ts *Tables) List(l *List) (page []crm.RecordID, total int) {
 	order := t.orderOf(l)
 	wanted := min(l.Offset, t.liveCount) + l.Limit
 	var kept []uint32
-	var last uint32 // if not 0, at least wanted rows do not follow this one
+	var last uint32 // if not 0, rows that sort after this one cannot be on the page
 	for block := range allRows(1, len(t.ids)) {
 		rows := where.apply(t.liveRows(block))
 		total += len(rows)

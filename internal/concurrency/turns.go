@@ -17,7 +17,7 @@ type Turns struct {
 	length  time.Duration
 }
 
-// NewTurns returns Turns for n computations at a time. One that takes longer than length continues beside the next.
+// NewTurns returns Turns for n computations at a time. After length, one keeps running but no longer counts.
 func NewTurns(n int, length time.Duration) *Turns {
 	return &Turns{semaphore.NewWeighted(int64(n)), length}
 }

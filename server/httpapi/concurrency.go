@@ -40,10 +40,10 @@ type concurrencyLimits struct {
 	reads *concurrency.Turns // so that saves and sync continue when reads overload the node
 }
 
-// readTurn is how long a read delays the next.
+// readTurn is the longest time for which a running read keeps the next from starting.
 const readTurn = 10 * time.Millisecond
 
-// takesTurns reports whether a request is a read that may wait for others. That of a single record is too short to
+// takesTurns reports whether a request is a read that may wait for others. A read of one record is too short to
 // matter, a linearizable one mostly waits for the leader, and the node's status is needed most during an overload.
 func takesTurns(rt *route, consistency crm.Consistency) bool {
 	isStream := slices.Contains(rt.mediaTypes, mediaEventStream) || rt.has(longPoll)

@@ -81,7 +81,7 @@ type tally struct {
 }
 
 // Observe counts an access and returns the action to take. A response that is denied with StepUp discloses
-// nothing, and is not counted. One that causes a block is, so that the block lasts. Counting stops there.
+// nothing, and is not counted. A response that causes a block is counted, so that the block lasts. Later ones are not.
 func (d *Detector) Observe(access Access) Finding {
 	quota := d.policy.quota(access.Actor, access.Export)
 	if quota == 0 || len(access.Records) == 0 {

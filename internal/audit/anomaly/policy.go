@@ -11,7 +11,7 @@ type Policy struct {
 	ServiceAccounts int `yaml:"service_accounts"` // the same quota for a service account, applied separately to reads and exports
 }
 
-// DefaultPolicy returns quotas that work in the web app does not reach. A user who opens a list or a record every
+// DefaultPolicy returns quotas above the normal use of the web app. A user who opens a list or a record every
 // 10 seconds views up to 8,200 records in an hour. Smaller volumes are compared with the user's baseline.
 func DefaultPolicy() Policy { return Policy{Records: 10_000, Exports: 10_000, ServiceAccounts: 20_000} }
 

@@ -85,8 +85,8 @@ export const refreshDelayMs = 250;
 
 export const msSince = (time: number) => Math.abs(Date.now() - time);
 
-// busy.times has the latest 40 times at which up to four records changed. One refresh adds at most eight times, so that
-// a single large edit does not make the office busy.
+// busy.times holds one timestamp for every four changed records, up to the latest 40. One refresh adds at most eight,
+// so that a single large edit does not slow later refreshes.
 export const busy = { times: [] as number[] };
 
 // busyMs returns the least time between repeated requests: 0 in a quiet office, and up to 10 s in a busy one.

@@ -56,7 +56,7 @@ func addFieldFlags(cmd *cobra.Command, dryRun *bool) {
 	f.Bool("required", false, "require a value")
 	f.Bool("unique", false, "require values to be unique, compared exactly")
 	f.Bool("ignore-case", false, "treat values that differ only in case as equal; accents still count")
-	f.Bool("indexed", false, "index the field for fast filtering and sorting")
+	f.Bool("indexed", false, "index the field on disk; lists do not need this")
 	f.Bool("search", false, "include the field in search")
 	f.String("default", "", "default value for new records")
 	f.StringArray("option", nil, "choice option, as value or value=Label (repeatable; replaces all options, in order)")

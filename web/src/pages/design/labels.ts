@@ -36,7 +36,7 @@ export function propertyLabel(property: string): string {
     unique: i18n.t("Unique"),
     ignore_case: i18n.t("Ignore case"),
     search: i18n.t("Searchable"),
-    indexed: i18n.t("Indexed for filtering and sorting"),
+    indexed: i18n.t("Indexed"),
     default: i18n.t("Default value"),
     options: i18n.t("Options"),
     moves: i18n.t("Allowed transitions"),
