@@ -55,6 +55,23 @@ func TestTitleAndSharedRecord_EqualRecord(t *testing.T) {
 	}
 }
 
+// A change stream asks for each changed activity, even if its caller may read none.
+func TestSharedRecord_HiddenEntity(t *testing.T) {
+	fx := newFixture(t)
+	fx.create("account", "hidden", fields{"name": "Acme", "territory": "lisbon"})
+	fx.create("user", "roleless", fields{"name": "Roleless", "email": "roleless@example.com"})
+	fx.withReader("roleless", func(rd *store.Reader) error {
+		if rd.Schema().EntityByID(catalog.Account) != nil {
+			t.Fatal("a user without a role can see the entity")
+		}
+		rec, err := rd.SharedRecord(catalog.Account, recordID("hidden"))
+		if rec != nil {
+			t.Errorf("got %v, want no record", rec)
+		}
+		return err
+	})
+}
+
 // A stream can be a second late, and a workflow often edits a record right after it was reassigned.
 func TestVisibilityChange_AfterLaterChanges(t *testing.T) {
 	fx := newListTrial(t, 1)

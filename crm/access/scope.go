@@ -245,8 +245,9 @@ func (s *Scope) HidesCells(r *crm.Record) bool {
 	return false
 }
 
+// isHidden reports whether a field is missing from visible, which is nil if the whole entity is hidden.
 func isHidden(visible *crm.Entity, f crm.FieldID) bool {
-	return visible.FieldByID(f) == nil && !crm.IsImportCell(f)
+	return visible == nil || visible.FieldByID(f) == nil && !crm.IsImportCell(f)
 }
 
 // May reports whether the actor may perform the action on the record.
