@@ -72,10 +72,15 @@ const (
 // JoinCommand returns the shell command that joins with an encoded [JoinString] and starts the node.
 func JoinCommand(joinString string) string { return joinCommandPrefix + joinString + joinCommandSuffix }
 
-// TrimJoinCommand returns the token in the result of [JoinCommand]. A bare token is returned as it is.
+// TrimJoinCommand returns the token in a text that contains the result of [JoinCommand], such as the saved output of
+// "tradepost node add". A bare token is returned as it is.
 func TrimJoinCommand(text string) string {
 	text = strings.Join(strings.Fields(text), " ")
-	return strings.TrimSuffix(strings.TrimPrefix(text, joinCommandPrefix), joinCommandSuffix)
+	if _, rest, ok := strings.Cut(text, joinCommandPrefix); ok {
+		text = rest
+	}
+	token, _, _ := strings.Cut(text, joinCommandSuffix)
+	return token
 }
 
 // A JoinString is what an operator copies to a new node. It is secret until used.

@@ -232,3 +232,19 @@ func TestJoinString_CarriesTheMastersURLs(t *testing.T) {
 		t.Errorf("got %+v, %v, %v; want %+v", parsed, err, parseErr, j)
 	}
 }
+
+func TestTrimJoinCommand(t *testing.T) {
+	const token = "tpj1.a-b_c"
+	command := JoinCommand(token)
+	for _, text := range []string{
+		token + "\n",
+		command,
+		"Created site lisbon.\nRun this on the new machine before noon:\n" + command + "\n",
+		command + "\r\nRun this on the new machine before noon:\r\n",
+		`{"command": "` + command + `"}`,
+	} {
+		if got := TrimJoinCommand(text); got != token {
+			t.Errorf("TrimJoinCommand(%q) = %q, want %q", text, got, token)
+		}
+	}
+}

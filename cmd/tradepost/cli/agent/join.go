@@ -36,7 +36,7 @@ the other masters can reach each other. If anything fails, fix it and repeat the
 		Args:    cli.WantArgs("[TOKEN]"),
 	}
 	sf.register(cmd, "relay")
-	cmd.Flags().StringVar(&file, "file", "", "file that contains the join token or command, or - for standard input")
+	cmd.Flags().StringVar(&file, "file", "", "file that contains the join token or the output of node add, or - for standard input")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		joinToken, err := readJoinToken(c, args, file)
 		if err != nil {
