@@ -97,6 +97,14 @@ func Start(ctx context.Context, restart bool) error {
 	return nil
 }
 
+// Reload makes the service apply its configuration, if it is running.
+func Reload(ctx context.Context) error {
+	if _, err := run(ctx, "systemctl", "try-reload-or-restart", unit); err != nil {
+		return cmp.Or(ctx.Err(), failure(ctx))
+	}
+	return nil
+}
+
 // CheckActive returns an error like that of [Start] if the service has stopped.
 func CheckActive(ctx context.Context) error {
 	state, err := run(ctx, "systemctl", "show", "--value", "--property=ActiveState", unit)

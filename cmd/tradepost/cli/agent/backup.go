@@ -31,14 +31,15 @@ func backupCommand(c *cli.Env) *cobra.Command {
 a master's node identity. It is encrypted for the recovery key that "tradepost init" printed,
 and stored in a backup target: a directory or an S3-compatible bucket.
 
-Set the target and the schedule in each master's tradepost.yaml, and reload the master:
+Set the target with "tradepost backup setup" on each master. To change the schedule too,
+edit its tradepost.yaml, and reload the master:
 
   backup:
     target: /var/backups/tradepost   # or s3://bucket/prefix?endpoint=https://host
     every: 6h
 
 Only run and import need a running master. See docs/operations/backup.md.`,
-	}, backupRun(c), backupList(c), backupVerify(c), backupDrill(c), backupRestore(c), backupImport(c))
+	}, backupSetup(c), backupRun(c), backupList(c), backupVerify(c), backupDrill(c), backupRestore(c), backupImport(c))
 }
 
 func backupScheduleGrid(s backupset.Schedule) *cli.Grid {
