@@ -318,6 +318,11 @@ func TestSiteManager_ColleagueAddedAtBothEnds(t *testing.T) {
 		// The first user is not in billing, so the invoice needs a decision. Nothing else does.
 		s.hq.WantColumn(s, "review", `kind in ["rejected", "parked"]`, "entity", "invoice")
 		s.hq.WantCount(s, "review", `kind == "alert" && message.contains("also been added elsewhere")`, 2)
+		mia := s.signIn(s.lisbon, "mia", firstStaffPassword)
+		notices, err := mia.Reviews().Page(s.Context(), client.ReviewQuery{Kind: crm.KindNotice})
+		if err != nil || len(notices.Items) != 2 {
+			s.Errorf("the site manager got %+v, %v, want a notice for each user", notices, err)
+		}
 	})
 }
 

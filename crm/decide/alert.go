@@ -30,3 +30,10 @@ func (dr *Draft) AlertAdmins(code crm.Code, about *crm.Record, message string) {
 	}
 	dr.d.completeReview(item, code, message, crm.Value{}, crm.Value{})
 }
+
+// notifyAuthor adds a notice for the author of the mutation, in the default territory of the author's node.
+func notifyAuthor(d *decider, code crm.Code, about *crm.Record, message string) {
+	item := d.newReview(crm.KindNotice, 0, nil)
+	d.setSubject(item, &crm.Op{Entity: about.Entity, Record: about.ID})
+	d.completeReview(item, code, message, crm.Value{}, crm.Value{})
+}

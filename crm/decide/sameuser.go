@@ -122,6 +122,10 @@ func (u sameUser) mergeNewUser(op *crm.Op) (*crm.Record, error) {
 		"and gets the work done at the branch." +
 		" The password that was set at the branch no longer works, so the user may need a new invitation."
 	subject := fmt.Sprintf("%s (%s)", row.Text(field.Email), u.env.Site)
-	(&Draft{u.decider}).AlertAdmins(crm.CodeUserChangedAtSite, first, fmt.Sprintf(format, u.m.Actor, subject))
+	if dr := (&Draft{u.decider}); !dr.Optimistic() {
+		message := fmt.Sprintf(format, u.m.Actor, subject)
+		dr.AlertAdmins(crm.CodeUserChangedAtSite, first, message)
+		notifyAuthor(u.decider, crm.CodeUserChangedAtSite, first, message)
+	}
 	return first, nil
 }
