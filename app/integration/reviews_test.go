@@ -421,6 +421,20 @@ func TestReviews_CausePrecedesItsDependents(t *testing.T) {
 	})
 }
 
+func TestReviews_TakenKeyIsSavedWithAnotherValue(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		c.offline(func() {
+			product := c.branch.Create(c.T, "product", api.Fields{"name": "Rudder", "code": "A"})
+			c.branch.Patch(c.T, "product", product, api.Fields{"name": "Oak rudder", "code": "R"})
+			c.hq.Create(c.T, "product", api.Fields{"name": "Rope", "code": "R"})
+		})
+		item := openDisputes(c.T, c.branch.Client, 1)[0]
+		c.want(string(item.Code), string(crm.CodeDuplicateKey))
+		c.ok(c.hq.Client.Reviews().Apply(c.Context(), item.ID, api.Fields{"code": "R2"}, 0))
+		c.hq.WantColumn(c.T, "product", `code == "R2"`, "name", "Oak rudder")
+	})
+}
+
 func TestReviews_RetriedRecordStaysAtItsBranch(t *testing.T) {
 	runReviewTest(t, func(c *reviewTest) {
 		c.ok(c.hq.Client.Territories().Add(c.Context(), "north", "North", 0))
