@@ -62,6 +62,20 @@ func TestURL_InvitationLeadsWhereItWorks(t *testing.T) {
 	})
 }
 
+func TestURL_InvitationNamesABranchThatHasNotJoined(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, _ := newPairWithURLs(t)
+		_, err := hq.Client.Nodes().Add(t.Context(), api.NewNode{Site: "porto", City: "Porto"})
+		must(t, err)
+		for _, c := range []struct{ role, site, want string }{{"sales", "porto", "porto"}, {"admin", "porto", ""}, {"service", "hq", ""}} {
+			user, _ := hq.AddUser(t, c.role, c.site)
+			if got, err := hq.Client.Users().Invite(t.Context(), user, false, false); err != nil || got.WaitingBranch != c.want {
+				t.Errorf("%s at %s: got %q, %v, want %q", c.role, c.site, got.WaitingBranch, err, c.want)
+			}
+		}
+	})
+}
+
 func TestURL_CustomersGetNoPrivateLink(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPairWithURLs(t)

@@ -120,18 +120,21 @@ func (s *Service) Invite(ctx context.Context, c *app.Call, in Input[api.InviteRe
 		return out, err
 	}
 	path := invitationPath + secret
-	if !in.Body.SendEmail {
-		return api.Invitation{URL: target.url + path, TrustURL: target.trustURL, ExpiresAt: expiresAt}, nil
+	out = api.Invitation{URL: target.url + path, TrustURL: target.trustURL, ExpiresAt: expiresAt}
+	if in.Body.SendEmail {
+		notice := outgoing.Notice{Kind: mail.Invitation, To: recipient, Base: target.url, Path: path}
+		notice.Data.TrustLink = target.trustURL
+		out, err = s.sendInvitation(ctx, notice, expiresAt)
 	}
-	notice := outgoing.Notice{Kind: mail.Invitation, To: recipient, Base: target.url, Path: path}
-	notice.Data.TrustLink = target.trustURL
-	return s.sendInvitation(ctx, notice, expiresAt)
+	out.WaitingBranch = target.waitingBranch
+	return out, err
 }
 
 // An invitationTarget is the node to which an invitation leads.
 type invitationTarget struct {
 	url, trustURL string
 	isBranch      bool
+	waitingBranch string // see [api.Invitation]
 }
 
 // findInvitationTarget returns the user's branch if it may set their password, and otherwise head office. A reset at
@@ -146,13 +149,35 @@ func findInvitationTarget(ctx context.Context, c *app.Call, user crm.RecordID, r
 		urls, urlErr := app.URLsOf(rd, c.App.Env())
 		policy, policyErr := webca.ReadPolicy(rd)
 		limited, err := access.IsLimitedToSite(rd, e.Row(rec), c.App.Now())
-		if t.url = urls.HeadOffice(); limited && !isResetAtMaster {
-			t.url = urls.ForSite(e.Row(rec).Text(field.Site))
+		site, prefersBranch := e.Row(rec).Text(field.Site), limited && !isResetAtMaster
+		if t.url = urls.HeadOffice(); prefersBranch {
+			t.url = urls.ForSite(site)
 		}
 		t.isBranch, t.trustURL = t.url != urls.HeadOffice(), policy.TrustPage(t.url, urls.HeadOffice())
-		return cmp.Or(err, urlErr, policyErr)
+		if err = cmp.Or(err, urlErr, policyErr); err != nil || !prefersBranch || t.isBranch {
+			return err
+		}
+		waiting, err := isWaitingToJoin(rd, site)
+		if waiting {
+			t.waitingBranch = site
+		}
+		return err
 	})
 	return t, err
+}
+
+// isWaitingToJoin reports whether the site has an unused join token for a branch, even an expired one.
+func isWaitingToJoin(rd *store.Reader, site string) (bool, error) {
+	for token, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityJoinToken)) {
+		if err != nil {
+			return false, err
+		}
+		isBranch := auth.Role(token.Value(crm.JoinTokenRole).Str()).AssignedRole() == auth.RoleReplica
+		if isBranch && token.Value(crm.JoinTokenSite).Str() == site && token.Value(crm.JoinTokenStatus).Str() == "open" {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // sendInvitation emails an invitation. If the email has to wait, the caller gets a user's link, which they could also

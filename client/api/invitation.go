@@ -10,6 +10,8 @@ type Invitation struct {
 	SentTo    string    `json:"sent_to,omitempty"`
 	Postponed string    `json:"postponed,omitempty"` // why the email has to wait; URL is then set for a user, but not for a customer
 	ExpiresAt time.Time `json:"expires_at"`
+
+	WaitingBranch string `json:"waiting_branch,omitempty" doc:"The user's site, if the link leads to head office because its branch has not joined"`
 }
 
 // An InviteRequest invites a user to set a password.

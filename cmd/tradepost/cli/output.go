@@ -199,6 +199,10 @@ func Sanitize(s string) string {
 // PrintInvitation prints the invitation link, or the recipient if the link was emailed.
 func PrintInvitation(c *Env, cl *client.Client, in api.Invitation) error {
 	err := c.Print(NewDetail(in), invitationWriter(cl, in))
+	if in.WaitingBranch != "" {
+		c.Note("The branch %s has not joined yet, so the link leads to head office. "+
+			"For a link to the branch, invite the user again after it has joined.", Sanitize(in.WaitingBranch))
+	}
 	if in.TrustURL != "" {
 		c.Note("If the browser shows a security warning, first follow the steps at %s", in.TrustURL)
 	}

@@ -26,6 +26,14 @@ export function InvitationLink({
       {invitation.postponed && (
         <Alert color="yellow">{i18n.t("The email is delayed. You can share the link yourself.")}</Alert>
       )}
+      {invitation.waiting_branch && (
+        <Alert color="yellow">
+          {i18n.t(
+            "The branch {site} has not joined yet, so the link leads to head office. For a link to the branch, invite the user again after it has joined.",
+            { site: invitation.waiting_branch },
+          )}
+        </Alert>
+      )}
       <Secret
         label={i18n.t("Link for {email}", { email })}
         value={invitationUrl(invitation)}
