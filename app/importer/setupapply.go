@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -196,6 +197,9 @@ func (s *setup) schemaEdits(ctx context.Context, node Node) (edits [][]crm.Op, e
 			return err
 		}
 		edits = plan.Steps
+		if grants := catalog.GrantNewEntities(rd.Schema(), plan.Schema); len(grants) > 0 {
+			edits = append(edits, grants)
+		}
 		return app.SetDefinitionVersions(rd, edits)
 	})
 	return edits, err

@@ -49,7 +49,10 @@ func ApplySchema(ctx context.Context, c *app.Call, in ApplySchemaInput) (api.Sch
 }
 
 // A SchemaEditor changes the schema for an administrator.
-type SchemaEditor struct{ Sources dependency.Sources }
+type SchemaEditor struct {
+	Sources dependency.Sources
+	Grant   bool // give the built-in roles access to new entities; see [catalog.GrantNewEntities]
+}
 
 // Apply is like [ApplySchema], and also lists the dependents of what the spec retires.
 func (s SchemaEditor) Apply(ctx context.Context, c *app.Call, in ApplySchemaInput) (api.SchemaChangeResult, error) {
@@ -93,6 +96,9 @@ func (s SchemaEditor) planAndCommit(ctx context.Context, c *app.Call, spec schem
 					return err
 				}
 			}
+		}
+		if grants := catalog.GrantNewEntities(rd.Schema(), p.Schema); s.Grant && !rd.Restricted() && len(grants) > 0 {
+			p.Steps = append(p.Steps, grants)
 		}
 		return app.SetDefinitionVersions(rd.Reader, p.Steps)
 	})

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -166,6 +167,31 @@ func permissionOp(role, entity string, words []string) crm.Op {
 	}
 	slices.SortFunc(op.Cells, func(a, b crm.Input) int { return int(a.Field) - int(b.Field) })
 	return op
+}
+
+// customEntityRoles are the roles that can edit the records of a new custom entity, besides those whose default
+// permission allows it.
+var customEntityRoles = []string{"sales", "service"}
+
+// GrantNewEntities returns the ops that give customEntityRoles a permission for each entity of business data that is in
+// next but not in current. A role can then create and edit the records that its default permission lets it read, and
+// delete its own. current must have all permissions.
+func GrantNewEntities(current, next *crm.Schema) (ops []crm.Op) {
+	for _, p := range current.Permissions {
+		level := func(f crm.FieldID) string { return cmp.Or(p.Value(f).Str(), "none") }
+		role, read := p.Value(crm.PermissionRole).Str(), level(crm.PermissionRead)
+		isDefault := p.Value(crm.PermissionEntity).Str() == crm.EveryEntity
+		if !isDefault || !slices.Contains(customEntityRoles, role) || read == "none" || level(crm.PermissionCreate) != "none" {
+			continue
+		}
+		levels := []string{read, read, read, "own", level(crm.PermissionExport), level(crm.PermissionReveal)}
+		for _, e := range next.Entities {
+			if e.Scope == crm.ScopeTerritory && current.Entity(e.Name) == nil {
+				ops = append(ops, permissionOp(role, e.Name, levels))
+			}
+		}
+	}
+	return ops
 }
 
 // importLevel returns a built-in role's access level for importing an entity, given its level for creating it.

@@ -127,7 +127,7 @@ func (s *Server) recordRoutes() []route {
 		newRoute("GET /api/v1/schema", "get_schema", staffAndCustomers, app.AuditDenials,
 			handleRead("point", liveSchema), "Get the live schema", whileDrained),
 		newRoute("POST /api/v1/schema", "change_schema", admins, app.AuditEdit,
-			handleCall(records.SchemaEditor{Sources: sources}.Apply), "Create or change entities and fields, at a master"),
+			handleCall(records.SchemaEditor{Sources: sources, Grant: true}.Apply), "Create or change entities and fields, at a master"),
 		newRoute("GET /api/v1/schema/dependents", "list_dependents", admins, app.AuditRead,
 			handleCall(sources.List), "List what uses an entity, field, option or record"),
 		newRoute("POST /api/v1/rules/test", "test_rule", admins, app.AuditRead,

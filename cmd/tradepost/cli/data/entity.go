@@ -137,7 +137,8 @@ without fields gets a name field.
 
 The first link field is the parent, such as an account: records replicate to the same
 sites as their parent. The first text field is the record's title. Use "tradepost schema
-field add" to add more fields and constraints.
+field add" to add more fields and constraints. The sales and service roles can create and
+edit the records, unless they are settings; use "tradepost role set" to change that.
 
 An entity with --scope site or --scope company holds settings. Its records have no parent
 and replicate to every site. Site settings get a field named site.`,

@@ -1,19 +1,14 @@
 import { i18n } from "@lingui/core";
-import { Badge, Button, Modal, MultiSelect, Select, Stack, Table, TextInput, Title } from "@mantine/core";
+import { Badge, Button, Modal, Select, Stack, Table, Text, TextInput, Title } from "@mantine/core";
 import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { queryClient, useRawSchema, useSchema } from "../../api/hooks";
-import { usePermissions } from "../../api/permissions";
-import { mutate } from "../../api/records";
 import type { Entity } from "../../api/types";
 import { firstCustomId } from "../../shell/menu";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { AnchorLink } from "../../ui/links";
-import { notifySaveError } from "../../ui/notifySaveError";
 import { PageHeader } from "../../ui/Panel";
-import { roleLabel } from "../roles/labels";
 import { FormButtons } from "./FormButtons";
-import { grantOps, readOnlyDefaults } from "./grants";
 import { scopeLabel, toApiName } from "./labels";
 import { useSchemaProposal } from "./Review";
 
@@ -92,16 +87,11 @@ function NewEntityDialog({ onClose }: { onClose: () => void }) {
   const [customApiName, setCustomApiName] = useState<string>();
   const [parent, setParent] = useState<string | null>("account");
   const [scope, setScope] = useState<Entity["scope"]>("territory");
-  const permissions = usePermissions().data ?? [];
-  const roleOptions = readOnlyDefaults(permissions).map(({ role }) => ({ value: role, label: roleLabel(role) }));
-  const [chosenRoles, setRoles] = useState(["sales", "service"]);
-  const roles = scope === "territory" ? chosenRoles.filter((role) => roleOptions.some((o) => o.value === role)) : [];
   const name = customApiName ?? toApiName(label);
   const nameTaken = rawSchema.data?.entities.some((e) => e.name === name);
   const errorFor = (property: string) =>
     formError && (formError.property === property || formError.property === "") ? formError.text : undefined;
-  const grantAndOpen = async () => {
-    if (roles.length > 0) await mutate("role.edit", grantOps(name, roles, permissions)).catch(notifySaveError);
+  const openEntity = async () => {
     for (const queryKey of [["list", "permission"], ["session"]]) queryClient.invalidateQueries({ queryKey });
     await navigate({ to: "/admin/entities/$entity", params: { entity: name } });
   };
@@ -117,7 +107,7 @@ function NewEntityDialog({ onClose }: { onClose: () => void }) {
         ...(shared ? { home: "shared" } : {}),
         fields: shared ? [nameField] : [nameField, { name: parent, kind: "link", target: parent }],
       },
-      grantAndOpen,
+      openEntity,
     );
   };
   return (
@@ -181,13 +171,11 @@ function NewEntityDialog({ onClose }: { onClose: () => void }) {
             searchable
           />
           {scope === "territory" && (
-            <MultiSelect
-              label={i18n.t("Roles that can create and edit records")}
-              description={i18n.t("Administrators and managers can already.")}
-              data={roleOptions}
-              value={roles}
-              onChange={setRoles}
-            />
+            <Text size="sm">
+              {i18n.t(
+                "The sales and service roles can create and edit the records. You can change this under Roles and permissions.",
+              )}
+            </Text>
           )}
           <FormButtons busy={busy} onClose={onClose} />
         </Stack>
