@@ -18,7 +18,7 @@ contents:
   - {src: "${PACKAGE_FILES}/tradepost", dst: /usr/bin/tradepost, expand: true, file_info: {mode: 0755}}
   - {src: configs/packaging/tradepost.service, dst: /usr/lib/systemd/system/tradepost.service}
   - {src: configs/packaging/tradepost.sysusers, dst: /usr/lib/sysusers.d/tradepost.conf}
-  - {src: docs, dst: /usr/share/doc/tradepost, type: tree}
+  - {src: "${PACKAGE_DOCUMENTS}", dst: /usr/share/doc/tradepost, type: tree, expand: true}
   - {src: "${PACKAGE_FILES}/THIRD_PARTY_NOTICES.txt", dst: /usr/share/licenses/tradepost/THIRD_PARTY_NOTICES.txt, expand: true}
 rpm:
   buildhost: localhost # the default is the name of the build machine

@@ -22,7 +22,9 @@ out=$PWD/dist/release
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 rm -rf "$out"
-mkdir -p "$out"
+mkdir -p "$out" "$work/documents"
+cp -R --parents "${documents[@]}" "$work/documents"
+find "$work/documents" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
 
 for platform; do
   os=${platform%/*} arch=${platform#*/}
@@ -31,7 +33,7 @@ for platform; do
   echo "== $name"
   GOOS=$os GOARCH=$arch "$GO" build -ldflags "-s -w -X main.version=$version" -o "$files/" ./cmd/tradepost
   GOOS=$os GOARCH=$arch configs/packaging/notices.sh >"$files/THIRD_PARTY_NOTICES.txt"
-  cp -R --parents "${documents[@]}" "$files"
+  cp -R "$work/documents/." "$files"
   find "$files" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
   if [ "$os" = windows ]; then
     (cd "$work" && find "$name" | sort | zip -qX "$out/$name.zip" -@)
@@ -40,7 +42,7 @@ for platform; do
   fi
   if [ "$os" = linux ]; then
     for kind in deb rpm; do
-      PACKAGE_VERSION=$version PACKAGE_ARCH=$arch PACKAGE_FILES=$files \
+      PACKAGE_VERSION=$version PACKAGE_ARCH=$arch PACKAGE_FILES=$files PACKAGE_DOCUMENTS=$work/documents \
         "$GO" run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 package -f configs/packaging/nfpm.yaml -p $kind -t "$out"
     done
   fi
