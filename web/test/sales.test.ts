@@ -94,11 +94,10 @@ test("a quote entered by keyboard is ordered, shipped, invoiced and paid", { tag
   }
 
   await page.getByRole("button", { name: "Create invoice…" }).click();
-  await page.getByRole("dialog").getByRole("button", { name: "Issue invoice" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Issue and collect payment…" }).click();
+  await page.getByRole("button", { name: "Save payment" }).click();
   await page.waitForURL("**/app/invoice/*");
   const invoice = idFromUrl(page);
-  await page.getByRole("button", { name: "Record payment…" }).click();
-  await page.getByRole("button", { name: "Save payment" }).click();
   await page.getByRole("button", { name: "Record payment…" }).waitFor({ state: "detached" });
   await expect
     .poll(async () => (await getRecord(cluster, "invoice", invoice)).balance, { timeout: 30_000 })

@@ -4,7 +4,8 @@ import { useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { type FormEvent, useState } from "react";
 import { api, fetchPage } from "../../api/client";
-import { queryClient, useEntity } from "../../api/hooks";
+import { useCanCreate } from "../../api/currentUser";
+import { fetchItem, queryClient, useEntity } from "../../api/hooks";
 import { createdKey, mutate, newID, type Op } from "../../api/records";
 import type { Field, Item } from "../../api/types";
 import { ClockWarning } from "../../ui/ClockWarning";
@@ -23,6 +24,7 @@ import {
 } from "../../ui/inputValue";
 import { fieldsNamed } from "../../ui/labels";
 import { IssueWarnings, useIssueWarnings } from "./IssueWarnings";
+import { PaymentDialog } from "./PaymentDialog";
 import { returnable, spread } from "./returns";
 import type { Action } from "./steps";
 
@@ -140,12 +142,23 @@ export function QuantitiesDialog({ document, item, lines, action, returned, onCr
   const [errors, setErrors] = useState<FieldErrors>({});
   const [errorMessage, setErrorMessage] = useState("");
   const warnings = useIssueWarnings(document, item.id, action === "invoice");
+  const canCreate = useCanCreate();
+  const [invoiceToPay, setInvoiceToPay] = useState<Item>();
+  const open = (recordID: string) => navigate({ to: "/$entity/$id", params: { entity: spec.creates, id: recordID } });
+  if (invoiceToPay) {
+    const finish = () => {
+      queryClient.invalidateQueries({ queryKey: ["list"] });
+      open(invoiceToPay.id);
+      onClose();
+    };
+    return <PaymentDialog invoice={invoiceToPay} refund={false} onClose={finish} />;
+  }
   if (!targetEntity) return null;
   if (earlier.isLoading) return <Loader size="xs" />;
   const fields = fieldsNamed(targetEntity, [spec.dateField, ...spec.promptFields]);
   const issues = action === "invoice" || action === "credit";
 
-  const save = async (event: FormEvent, asDraft = false) => {
+  const save = async (event: FormEvent, mode?: "draft" | "pay") => {
     event.preventDefault();
     const invalidLine = eligibleLines.find(
       (line) => quantityOf(line).trim() && parseNumber(quantityOf(line)) === undefined,
@@ -165,34 +178,38 @@ export function QuantitiesDialog({ document, item, lines, action, returned, onCr
     const extraFields = Object.fromEntries(filledFields.map((f) => [f.name, toApiValue(f, typed[f.name] ?? null)]));
     setSaving(true);
     setErrorMessage("");
+    let toPay: Item | undefined;
     try {
       await warnings.saveCorrections();
       if (action === "return") {
         await mutate("return_order.create", returnOps(id, item, lineQuantities, extraFields));
-        navigate({ to: "/$entity/$id", params: { entity: spec.creates, id } });
+        open(id);
       } else {
         const quantitiesByLine = shippedOnly
           ? undefined
           : Object.fromEntries(lineQuantities.map(([line, n]) => [line.id, n]));
         const body = {
           lines: quantitiesByLine,
-          fields: asDraft ? { ...extraFields, status: "draft" } : extraFields,
+          fields: mode === "draft" ? { ...extraFields, status: "draft" } : extraFields,
           ...(action === "invoice" && { shipped: shippedOnly }),
         };
         const route = action === "credit" ? "/invoice/{id}/credit" : (`/order/{id}/${action}` as const);
         const written = await api.post(route, { path: { id: item.id }, body });
         const createdID = written.records?.[0]?.id;
         if (createdID) await onCreated?.(createdID);
-        if (createdID && action !== "ship") {
+        // If the issued invoice cannot be loaded, its page shows the error. An error here would suggest issuing it again.
+        if (createdID && mode === "pay") toPay = await fetchItem("invoice", createdID).catch(() => undefined);
+        if (createdID && action !== "ship" && !toPay) {
           queryClient.setQueryData(createdKey(createdID), written);
-          navigate({ to: "/$entity/$id", params: { entity: spec.creates, id: createdID } });
+          open(createdID);
         }
       }
       await Promise.all([
         queryClient.invalidateQueries({ queryKey: ["item", document, item.id] }),
         queryClient.invalidateQueries({ queryKey: ["list"] }),
       ]);
-      onClose();
+      if (toPay) setInvoiceToPay(toPay);
+      else onClose();
     } catch (error) {
       setErrorMessage(String((error as Error).message));
       setSaving(false);
@@ -258,8 +275,13 @@ export function QuantitiesDialog({ document, item, lines, action, returned, onCr
               {i18n.t("Cancel")}
             </Button>
             {issues && (
-              <Button variant="default" disabled={saving} onClick={(event) => save(event, true)}>
+              <Button variant="default" disabled={saving} onClick={(event) => save(event, "draft")}>
                 {i18n.t("Save as draft")}
+              </Button>
+            )}
+            {action === "invoice" && canCreate("payment") && (
+              <Button variant="default" disabled={saving || warnings.isLoading} onClick={(event) => save(event, "pay")}>
+                {i18n.t("Issue and collect payment…")}
               </Button>
             )}
             <Button type="submit" loading={saving} disabled={warnings.isLoading}>
