@@ -39,7 +39,7 @@ func (p *ExportPlan) Add(entity string, id crm.RecordID) {
 	p.AddLinked(entity, id)
 }
 
-// AddLinked adds a record whose title the file has.
+// AddLinked adds a linked record whose title appears in the file.
 func (p *ExportPlan) AddLinked(entity string, id crm.RecordID) {
 	if len(p.records) <= p.limit {
 		p.records[audit.Record{Entity: entity, ID: id}] = true

@@ -33,7 +33,7 @@ func restrictionEntry(read anomaly.Access, action anomaly.Action) audit.Entry {
 	return e
 }
 
-// Unblock is [anomaly.Detector.Unblock], made durable.
+// Unblock calls [anomaly.Detector.Unblock], and records that in the audit log.
 func (c *Call) Unblock(actor string) (wasBlocked bool, err error) {
 	if c.App.cfg.Anomalies == nil {
 		return false, nil
@@ -44,10 +44,10 @@ func (c *Call) Unblock(actor string) (wasBlocked bool, err error) {
 	return c.App.cfg.Anomalies.Unblock(actor, c.App.Now()), nil
 }
 
-// maxActorBytes is more than the length of any email address.
+// maxActorBytes exceeds the length of any email address.
 const maxActorBytes = 320
 
-// ReplayAccess tells d what an audit entry from before a restart did to the read quota.
+// ReplayAccess applies an audit entry from before a restart to the read quotas in d.
 func ReplayAccess(d *anomaly.Detector, e *audit.Entry) {
 	read := anomaly.Access{Actor: e.Actor, At: e.Time}
 	switch {

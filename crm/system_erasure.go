@@ -42,7 +42,7 @@ const EntityErasureSearch EntityID = 97
 // ErasureSearchIdentifiers is the only field of [EntityErasureSearch]: encrypted JSON.
 const ErasureSearchIdentifiers FieldID = 16
 
-// EntityErasedEmail stands for an email that an erasure has removed or changed, so that replies do not bring it back. It
+// EntityErasedEmail represents an email that an erasure has removed or changed, so that replies do not bring it back. It
 // holds only hashes, and only masters have it. See docs/internals/design/0062-erasure.md.
 const EntityErasedEmail EntityID = 237
 

@@ -85,7 +85,7 @@ func (s *Service) Session(ctx context.Context, c *app.Call) (api.Session, error)
 	return out, err
 }
 
-// permittedEntities returns the entities on some of whose records the user may perform an action.
+// permittedEntities returns the entities for which the user may perform an action on at least some records.
 func permittedEntities(rd *app.Reader, action access.Action) (out []string, err error) {
 	permitted, err := rd.ForAction(action)
 	if err != nil {

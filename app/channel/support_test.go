@@ -444,20 +444,20 @@ func TestSupport_CustomersDoNotReadEachOther(t *testing.T) {
 	carlID, carl := invite("carl", acme)
 	ritaID, rita := invite("rita", rival)
 	rolfID, rolf := invite("rolf", rival)
-	his := branch.Create(t, "case", api.Fields{"subject": "Outage", "contact": carlID})
-	hers := branch.Create(t, "case", api.Fields{"subject": "Outage", "contact": ritaID})
-	rita.reply(hers, "Private")
-	rita.portal("PUT", "case/"+hers+"/attachments?name=a.png", "photo", 200)
-	branch.Create(t, "message", api.Fields{"case": hers, "body": "Your price"})
-	if _, err := branch.Client.Duplicates().Merge(t.Context(), "case", hers, his, nil, servertest.WaitCommitted); crm.CodeOf(err) != crm.CodeInvalid {
+	carlCase := branch.Create(t, "case", api.Fields{"subject": "Outage", "contact": carlID})
+	ritaCase := branch.Create(t, "case", api.Fields{"subject": "Outage", "contact": ritaID})
+	rita.reply(ritaCase, "Private")
+	rita.portal("PUT", "case/"+ritaCase+"/attachments?name=a.png", "photo", 200)
+	branch.Create(t, "message", api.Fields{"case": ritaCase, "body": "Your price"})
+	if _, err := branch.Client.Duplicates().Merge(t.Context(), "case", ritaCase, carlCase, nil, servertest.WaitCommitted); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("merge: got %v, want a refusal", err)
 	}
 
-	branch.Patch(t, "case", hers, api.Fields{"contact": rolfID})
-	rolf.wantConversation(hers, "company: Your price", "customer: Private", "customer: [photo]")
-	branch.Patch(t, "case", hers, api.Fields{"contact": carlID, "account": acme})
-	carl.reply(hers, "Mine")
-	carl.wantConversation(hers, "customer: Mine")
+	branch.Patch(t, "case", ritaCase, api.Fields{"contact": rolfID})
+	rolf.wantConversation(ritaCase, "company: Your price", "customer: Private", "customer: [photo]")
+	branch.Patch(t, "case", ritaCase, api.Fields{"contact": carlID, "account": acme})
+	carl.reply(ritaCase, "Mine")
+	carl.wantConversation(ritaCase, "customer: Mine")
 	if got := carl.portal("GET", "message", "", 200); strings.Contains(got, "Private") || strings.Contains(got, "price") {
 		t.Errorf("got the messages %s", got)
 	}
@@ -532,10 +532,10 @@ func TestSupport_CaseThatGainsAnAccountStartsToMatch(t *testing.T) {
 func TestSupport_MergeComparesTheRequesterWithTheContact(t *testing.T) {
 	n := servertest.NewStandalone(t)
 	contact := n.Create(t, "contact", api.Fields{"last_name": "Roy", "email": "roy@acme.test"})
-	his := n.Create(t, "case", api.Fields{"subject": "Leak", "contact": contact})
+	contactCase := n.Create(t, "case", api.Fields{"subject": "Leak", "contact": contact})
 	merge := func(requester string) error {
 		id := n.Create(t, "case", api.Fields{"subject": "Leak", "requester_email": requester})
-		_, err := n.Client.Duplicates().Merge(t.Context(), "case", id, his, nil, servertest.WaitCommitted)
+		_, err := n.Client.Duplicates().Merge(t.Context(), "case", id, contactCase, nil, servertest.WaitCommitted)
 		return err
 	}
 	if err := merge("eva@bolt.test"); crm.CodeOf(err) != crm.CodeInvalid {

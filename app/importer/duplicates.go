@@ -39,7 +39,8 @@ func (r *runner) flagDuplicates(rd *store.Reader, items []*item) error {
 	return nil
 }
 
-// isKnown reports whether a duplicate is sure enough to skip a row. That takes less than a merge, because it changes nothing.
+// isKnown reports whether a match is certain enough to skip a row. Skipping changes nothing, so it needs less certainty
+// than a merge.
 func isKnown(c dedupe.Candidate) bool {
 	return c.Certain || slices.Contains(c.Reasons, "same name") && slices.Contains(c.Reasons, "same email")
 }

@@ -95,7 +95,7 @@ var errSharedEmail = &crm.Error{Code: crm.CodeDuplicateKey, Item: field.Email,
 	Message: "several records have this address; merge them, or match on another column"}
 
 // recordByEmail returns the person who has the draft's key among their addresses. Like the row of a merged record, one
-// with another address than the primary one yields to the person's own row.
+// that has a secondary address has lower priority than the person's own row.
 func (d *draft) recordByEmail(rd *store.Reader, e *crm.Entity) (*crm.Record, error) {
 	switch found, err := crm.WithEmail(rd, e, d.key.Str()); {
 	case err != nil:

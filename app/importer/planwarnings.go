@@ -145,7 +145,7 @@ func (m *migration) warnOfAbsentRecords(rd *store.Reader) error {
 const unallocatedWarning = "these payments name no invoice, so each reduces its account's balance; if they paid invoices " +
 	"that you do not import, add a column named historical with the value true"
 
-// leavesPaymentsUnallocated reports whether the rows are payments that say nothing about what they paid.
+// leavesPaymentsUnallocated reports whether the rows are payments that name no invoice and are not marked as historical.
 func (m *mapping) leavesPaymentsUnallocated() bool {
 	explains := func(t target) bool { return t.field.Name == field.Invoice || t.field.Name == field.Historical }
 	return m.entity.Name == "payment" && !slices.ContainsFunc(m.targets, explains) &&

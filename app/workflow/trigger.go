@@ -284,7 +284,7 @@ func (p *program) watches(ev store.Event) bool {
 	return p.fields == nil || slices.ContainsFunc(p.fields, func(f crm.FieldID) bool { return f == crm.FieldUpdatedAt || slices.Contains(ev.Fields, f) })
 }
 
-// isBookkeeping reports whether an update is no news for a "changed" trigger: it follows another record, or it changes
+// isBookkeeping reports whether a "changed" trigger ignores an update: it follows another record, or it changes
 // only who holds the record or what the masters recompute, and the trigger does not name those fields. Approvals see every
 // change, so that none can be avoided.
 func (p *program) isBookkeeping(ev store.Event) bool {

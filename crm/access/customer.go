@@ -97,7 +97,7 @@ func (s *Scope) customerRelation(e *crm.Entity, r Row, depth int) (rel relation,
 }
 
 // messageRelation returns the relation of a message from or to another contact. If that is a colleague, it is that of its
-// case, so that whoever takes over a case can read on.
+// case, so that whoever takes over a case can read its earlier messages.
 func (s *Scope) messageRelation(e *crm.Entity, r Row, contact crm.RecordID, depth int) (relation, error) {
 	contacts, parent := s.view.Schema().Entity("contact"), e.Field(e.Parent)
 	other, err := s.view.Record(contacts.ID, contact)

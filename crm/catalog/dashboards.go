@@ -44,7 +44,7 @@ var (
 	separateCurrencies = crm.Input{Field: 26, Value: crm.TextValue("off")} // tax is declared in its own currency
 )
 
-// reportSettings holds a further field of some built-in reports, by name.
+// reportSettings holds an additional field of some built-in reports, by name.
 var reportSettings = map[string]crm.Input{
 	"Invoiced by month": latestMonths, "Credited by month": latestMonths, "Payments by month": latestMonths,
 	"Tax invoiced by rate": separateCurrencies, "Tax credited by rate": separateCurrencies,

@@ -39,7 +39,7 @@ type Business interface {
 	IsAutomation(actor string) bool
 	// IsClaimable reports whether an edit that makes its author the owner of such a record is a claim.
 	IsClaimable(*crm.Entity) bool
-	// Close takes a record that is being erased out of everyone's open work.
+	// Close removes a record from the lists of open work when it is erased.
 	Close(*Draft, *crm.Record)
 	// FixesOwner reports whether the owner that the op names wins over a concurrent assignment of the record.
 	FixesOwner(*crm.Entity, *crm.Record, *crm.Op) bool

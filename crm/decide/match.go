@@ -127,7 +127,7 @@ func (mg *merger) takenKeys(e *crm.Entity, r *crm.Record, op *crm.Op) (matches [
 }
 
 // standsAlone reports whether the records of e describe a customer, a person or shared data such as a product. Others,
-// such as orders and payments, are not merged unasked, because that would change amounts.
+// such as orders and payments, are not merged automatically, because that would change amounts.
 func standsAlone(e *crm.Entity) bool {
 	return e.Parent == "" || slices.ContainsFunc(e.Fields, e.IdentifiesPerson)
 }

@@ -61,7 +61,7 @@ func portalAuthor(d *decide.Draft, r *crm.Record) (*crm.Record, error) {
 }
 
 // checkRequesters refuses to give a case that a customer opened in the portal to a contact of another company, who would
-// read its description. An edit that a branch has acknowledged stands.
+// read its description. An edit that a branch has acknowledged is not refused.
 func checkRequesters(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)

@@ -93,7 +93,7 @@ func (x *quotaTracker) collectOrder(was, now *crm.Record) error {
 }
 
 // withdraws reports whether a change of the approval status returns the order to draft, where it reserves nothing and
-// is no sale. An order that is partly shipped or invoiced remains a sale when the rest is rejected.
+// does not count as a sale. An order that is partly shipped or invoiced remains a sale when the rest is rejected.
 func (x *quotaTracker) withdraws(was, now *crm.Record) bool {
 	order := x.order.Row(now)
 	return x.order.value(was, field.Approval).Str() == "waiting" && order.Text(field.Approval) == "refused" &&

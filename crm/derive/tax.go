@@ -87,7 +87,7 @@ func sellersTax(links *linkReader, v crm.View, doc crm.Row, by Seller) *crm.Sett
 	return defaultSetting(links.schema, "tax_rate")
 }
 
-// hasChosenTax reports whether a line has another tax than it would get by default.
+// hasChosenTax reports whether a line's tax differs from the one that it would get by default.
 func hasChosenTax(links *linkReader, v crm.View, line crm.Row, by Seller) bool {
 	code, percent := defaultTax(links, v, line, by)
 	return !code.Equal(line.Value(field.TaxCode)) || code.IsNull() && crm.Compare(percent, line.Value(field.TaxRate)) != 0

@@ -16,7 +16,7 @@ import (
 )
 
 // tagRev tags the last revision of an entry, which is the only one of its revisions at which a replica can be. The time and
-// the content tell it from what another history has at that revision.
+// the content distinguish it from the same revision in another history.
 func (f *FSM) tagRev(atMillis int64, content []byte) error {
 	timeline, err := f.tx.Timeline()
 	if err != nil {

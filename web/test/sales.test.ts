@@ -149,7 +149,7 @@ test("a product code is recognized, and an order is invoiced for an earlier day,
   await click("Create return…");
   await dialog.getByLabel("Quantity: Oar lock").fill("4");
   await click("Create return");
-  await dialog.getByText("More cannot be returned than was shipped.").waitFor();
+  await dialog.getByText("You cannot return more than was shipped.").waitFor();
   await dialog.getByLabel("Quantity: Oar lock").fill("2");
   await click("Create return");
   await page.waitForURL("**/app/return_order/*");

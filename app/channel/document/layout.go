@@ -174,7 +174,7 @@ func (t *typesetter) wrap(spans []span, width float64) (lines []line) {
 	return lines
 }
 
-// unbroken returns s, reduced if necessary so that no word of text is wider than width, if a legible size allows that.
+// unbroken returns s with a smaller font if a word of text is wider than width. The font stays legible.
 func (t *typesetter) unbroken(s style, width float64, text string) style {
 	for smaller := s; smaller.Points >= 6; smaller.Points -= 0.5 {
 		isTooWide := func(word string) bool { return t.metrics.Width(pdf.LineOf(word), smaller.Style) > width-0.1 }

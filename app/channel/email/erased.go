@@ -34,7 +34,7 @@ type erasure struct {
 	people []mention.Fingerprints
 }
 
-// maxFingerprints limits the work for one message. The latest references count.
+// maxFingerprints limits the work for one message. The latest references are used.
 const maxFingerprints = 16
 
 // erasureOf returns what was erased from the emails that m refers to.
@@ -81,7 +81,7 @@ func (p *planner) erasureOf(m *incoming) (e erasure, _ error) {
 	return e, nil
 }
 
-// maxSources limits the cleaned emails, and the intact ones, with which a quote is compared. The latest references count.
+// maxSources limits the cleaned emails, and the intact ones, with which a quote is compared. The latest are used.
 const maxSources = 8
 
 func (e *erasure) addSource(email crm.Row) {

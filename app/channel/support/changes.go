@@ -10,7 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
-// maxVersions is how often a record may change before ChangedCases is called for the first of the changes.
+// maxVersions is the maximum number of changes to a record between a change and the call of ChangedCases for it.
 const maxVersions = 16
 
 // ChangedCases returns the cases in whose [Conversation] the calling customer sees a changed email or file, or saw it

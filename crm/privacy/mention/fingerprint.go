@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Fingerprints recognize a person's identifiers and one subject without holding them. Whoever knows Key can test a
+// Fingerprints recognize a person's identifiers and one subject without storing them. Whoever knows Key can test a
 // guess, so it must not be stored with them.
 type Fingerprints struct {
 	Key         string

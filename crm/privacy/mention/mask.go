@@ -21,7 +21,7 @@ func NewMasker(person *Matcher) *Masker {
 	return &Masker{person: person, words: map[string]bool{}, others: newSet()}
 }
 
-// KeepEmail exempts an address that is no person's, such as that of the company's mailbox.
+// KeepEmail exempts an address that is not personal, such as that of the company's mailbox.
 func (k *Masker) KeepEmail(address string) { k.kept = append(k.kept, address) }
 
 // AddText adds a text that will be masked.

@@ -66,8 +66,8 @@ type Detector struct {
 // New returns an empty Detector.
 func New(p Policy) *Detector { return Resume(p, func(*Detector) {}) }
 
-// Resume returns a Detector that continues from what replay tells its argument. replay runs once, when the Detector is
-// first needed, and other callers wait for it. A restart therefore lets nothing through, and does not wait itself.
+// Resume returns a Detector with the state that replay loads into its argument. replay runs once, when the Detector is
+// first needed, and other callers wait for it. Restrictions therefore survive a restart without delaying it.
 func Resume(p Policy, replay func(*Detector)) *Detector {
 	d := &Detector{policy: p, actors: map[string]*actor{}}
 	d.restore = sync.OnceFunc(func() { replay(&Detector{policy: p, actors: d.actors, restore: func() {}}) })

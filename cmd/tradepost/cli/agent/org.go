@@ -279,7 +279,7 @@ redirects browsers to --url. If the move is interrupted, repeat the command.`,
 		if err != nil {
 			return err
 		}
-		c.Note("Warning: the host's settings do not move. Set those that the organization needs in %s:\n%s",
+		c.Note("Warning: the host's settings are not copied. Set those that the organization needs in %s:\n%s",
 			s.Path(config.FileName), settingsToSetAgain)
 		c.Note("The host forwards replicas to %s. Start the master on its server, and then run `tradepost doctor` there:", org.Move.Sync)
 		c.Note("  %s", startCommandLine(c, s))
@@ -303,7 +303,7 @@ is kept, but can no longer be started. If the move is interrupted, repeat the co
 		if err != nil {
 			return err
 		}
-		c.Note("Warning: the master's %s does not move. Put the settings that it needs, such as egress_allow and sign_in, "+
+		c.Note("Warning: the master's %s is not copied. Put the settings that it needs, such as egress_allow and sign_in, "+
 			"in orgs/%s/settings.yaml, and reload the host.", config.FileName, name)
 		c.Note("Change the quotas with `tradepost org edit`.")
 		c.Note("At each replica that did not join at this host, add the host's sync address to the masters setting.")

@@ -47,7 +47,7 @@ nodes that are waiting to join, and "tradepost node remove" cancels one.`,
 	f.StringSliceVar(&in.Territories, "territories", nil, "existing territories that a new site holds; the first is its default")
 	f.BoolVar(&in.AllTerritories, "all-territories", false, "give a new site all territories that exist now")
 	f.StringVar(&in.Role, "role", "replica", "replica, relay (a replica that serves others), master, or nonvoter (a master without a vote)")
-	urls := f.StringArray("url", nil, "URL of the node (default: the branch's former name, or else its local address); repeat it to add several masters")
+	urls := f.StringArray("url", nil, "URL of the node (default: the branch's previous URL, or else its local address); repeat it to add several masters")
 	ttl := f.Duration("ttl", joinTokenTTL, "time until the token expires")
 	cli.CompleteFlagChoices(cmd, "role", crm.JoinRoles...)
 	c.CompleteFlagFromNode(cmd, "territories", cli.CompleteFieldValues("territory", "code"))
@@ -63,7 +63,7 @@ nodes that are waiting to join, and "tradepost node remove" cancels one.`,
 				return err
 			}
 			if in.URL == "" && token.URL != "" {
-				c.Note("The branch keeps its URL, %s. Make sure that this name leads to the new machine.", token.URL)
+				c.Note("The branch keeps its URL, %s. Make sure that its host name resolves to the new machine.", token.URL)
 			}
 			if err := printJoinCommand(c, token); err != nil {
 				return err

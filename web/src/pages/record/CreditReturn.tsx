@@ -37,7 +37,7 @@ export function CreditReturn({ item, lines, canEdit, onClose }: Props) {
     gcTime: 0,
   });
   if (error || data === null)
-    return <ErrorAlert error={error ?? i18n.t("No invoice for these items is left to credit.")} />;
+    return <ErrorAlert error={error ?? i18n.t("There is no invoice for these items that can still be credited.")} />;
   if (!data) return <Loader size="xs" />;
   return (
     <QuantitiesDialog

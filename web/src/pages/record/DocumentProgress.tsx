@@ -161,7 +161,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
       </div>
       {lacksPrice && !busy && actions.some((action) => ["order", "confirm", "invoice", "issue"].includes(action)) && (
         <Text size="sm" c="var(--app-warning)">
-          {i18n.t("A line has no price, so the total leaves it out.")}
+          {i18n.t("A line has no price, so it is not included in the total.")}
         </Text>
       )}
       {item.approval === "waiting" && (

@@ -170,7 +170,7 @@ export function QuantitiesDialog({ document, item, lines, action, returned, onCr
     if (lineQuantities.length === 0) return setErrorMessage(i18n.t("Enter a quantity for at least one line."));
     const [tooMany] = lineQuantities.find(([line, n]) => maximum && Number(n) > maximumOf(line)) ?? [];
     if (tooMany)
-      return setErrorMessage(`${titleOfLine(tooMany)}: ${i18n.t("More cannot be returned than was shipped.")}`);
+      return setErrorMessage(`${titleOfLine(tooMany)}: ${i18n.t("You cannot return more than was shipped.")}`);
     const invalidFields = validateFields(fields, typed);
     setErrors(invalidFields);
     if (Object.keys(invalidFields).length > 0) return;
