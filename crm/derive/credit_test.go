@@ -117,6 +117,17 @@ func TestCredit_UnapprovedOrderCannotBeInvoiced(t *testing.T) {
 	fx.mustAccept(fx.do("edit invoice/draft status=issued"))
 }
 
+func TestCredit_UnapprovedOrderCannotBeInvoicedThroughItsLines(t *testing.T) {
+	fx := newCreditFixture(t)
+	fx.mustAccept(fx.do("create order/a account=acme order_date=1970-01-01 status=confirmed",
+		"create order_line/a1 order=a quantity=2 unit_price=100_EUR"))
+	fx.mustAccept(fx.do("create invoice/i account=acme invoice_date=1970-01-01",
+		"create invoice_line/1 invoice=i order_line=a1 quantity=1 unit_price=100_EUR"))
+	fx.wantRejected(fx.do("edit invoice/i status=issued"), crm.CodeApproval, "cannot be invoiced")
+	fx.mustAccept(fx.do("edit order/a approval=approved"))
+	fx.mustAccept(fx.do("edit invoice/i status=issued"))
+}
+
 func TestCredit_ConvertsCurrencies(t *testing.T) {
 	fx := newCreditFixture(t)
 	fx.mustAccept(fx.do(confirmedOrder("a", "150_USD")))

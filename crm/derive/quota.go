@@ -129,8 +129,8 @@ func (x *quotaTracker) collectChanges() error {
 				}
 			}
 		case "invoice":
-			if order := e.Row(now).Link(field.Order); !order.IsZero() && issuesNow(x.Draft, e, was, now) {
-				x.orderChange(order).issuesInvoice = true
+			if issuesNow(x.Draft, e, was, now) {
+				err = x.markInvoicedOrders(e, now)
 			}
 			if e.fieldsChanged(was, now, []string{field.Paid, field.Credited}) ||
 				e.Row(was).Link(field.Order) != e.Row(now).Link(field.Order) {
@@ -145,6 +145,26 @@ func (x *quotaTracker) collectChanges() error {
 		}
 	}
 	return nil
+}
+
+// markInvoicedOrders marks the orders that an invoice bills: its own, and those of its lines.
+func (x *quotaTracker) markInvoicedOrders(e entity, invoice *crm.Record) error {
+	mark := func(order crm.RecordID) {
+		if !order.IsZero() {
+			x.orderChange(order).issuesInvoice = true
+		}
+	}
+	mark(e.Row(invoice).Link(field.Order))
+	links := &linkReader{schema: x.Schema(), load: x.Record}
+	for l, err := range e.children(x.Draft, invoice.ID, "invoice_line") {
+		if err != nil {
+			return err
+		}
+		if line := links.follow(entityOf(x.Draft, l).Row(l), field.OrderLine); line.Exists() {
+			mark(line.Link(field.Order))
+		}
+	}
+	return links.err
 }
 
 // before returns the record as it was before the mutation, or nil if it is new.
