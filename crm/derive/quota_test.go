@@ -187,11 +187,13 @@ func TestEscrow_Returns(t *testing.T) {
 	fx := newInventoryFixture(t)
 	fx.mustAccept(fx.do("create allocation/porto site=porto product=brass granted=0"))
 	fx.mustAccept(fx.doAtSite("lisbon", orderOps("a", "confirmed", "brass=10")...))
-	fx.mustAccept(fx.doAtSite("lisbon", "create return_order/r order=a",
+	announce := []string{"create return_order/r order=a",
 		"create return_order_line/1 return_order=r product=brass quantity=3",
-		"create return_order_line/2 return_order=r product=brass quantity=1 condition=damaged"))
-	fx.wantRejected(fx.do("edit return_order/r status=received"), crm.CodeInvariant, "would be returned than was shipped")
+		"create return_order_line/2 return_order=r product=brass quantity=1 condition=damaged"}
+	fx.wantRejected(fx.do("create return_order/early order=a", "create return_order_line/early return_order=early product=brass quantity=1"),
+		crm.CodeInvariant, "would be returned than was shipped")
 	fx.mustAccept(fx.doAtSite("lisbon", "edit order/a status=shipped"))
+	fx.mustAccept(fx.doAtSite("lisbon", announce...))
 	fx.mustAccept(fx.doAtSite("porto", "edit return_order/r status=received"))
 	fx.want("return_order/r", "site=porto")
 	fx.want("return_order_line/1", "restocked=3")

@@ -44,6 +44,8 @@ func hasShipped(shipment record) bool { return shipment.hasStatus("in_transit", 
 
 func isReceived(returnOrder record) bool { return returnOrder.hasStatus("received") }
 
+func isNotCanceled(returnOrder record) bool { return !returnOrder.hasStatus("cancelled") }
+
 func isNotVoid(doc record) bool { return !doc.hasStatus("void") }
 
 // isInForce reports whether the invoice is issued and not fully credited.
@@ -217,7 +219,8 @@ func fulfilledBeyondOrder(s *state, order record) (out []breach) {
 }
 
 // returnedBeyondShipped finds the products whose returned quantity exceeds the quantity that the order shipped.
-// Such a return would let a site sell stock that does not exist.
+// Such a return would let a site sell stock that does not exist. Announced returns count, so that no customer is
+// promised one that cannot be received.
 func returnedBeyondShipped(s *state, order record) []breach {
 	type tally struct {
 		shipped, returned big.Rat
@@ -225,7 +228,7 @@ func returnedBeyondShipped(s *state, order record) []breach {
 	}
 	var products []crm.RecordID
 	tallies := map[crm.RecordID]*tally{}
-	for _, r := range filter(s.children(order, "return_order"), isReceived) {
+	for _, r := range filter(s.children(order, "return_order"), isNotCanceled) {
 		for _, line := range filter(s.lines(r), func(l record) bool { return l.number(field.Quantity).Sign() > 0 }) {
 			product := line.Link(field.Product)
 			if tallies[product] == nil {
