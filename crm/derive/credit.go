@@ -106,13 +106,14 @@ func compareToLimit(limit crm.Value, amounts []crm.Value, rates *money.Converter
 // invoices, its unallocated payments as negative amounts, and the part of each order's credit that has no invoice.
 func (x *orderEntities) exposure(v childReader, account *crm.Record, creditOf func(order *crm.Record) crm.Value) (amounts []crm.Value, _ error) {
 	invoices, payments := entity{v.Schema().Entity("invoice")}, entity{v.Schema().Entity("payment")}
-	invoiced, hasInvoice := map[crm.RecordID]crm.Value{}, map[crm.RecordID]bool{} // by order
+	invoiced, hasInvoice, hasDraft := map[crm.RecordID]crm.Value{}, map[crm.RecordID]bool{}, map[crm.RecordID]bool{} // by order
 	for r, err := range invoices.under(v, "account", account.ID) {
 		if err != nil {
 			return nil, err
 		}
 		order, status := invoices.Row(r).Link(field.Order), invoices.value(r, field.Status).Str()
 		hasInvoice[order] = hasInvoice[order] || status != "void"
+		hasDraft[order] = hasDraft[order] || status == "draft"
 		if status == "issued" {
 			amounts = append(amounts, invoices.value(r, field.Balance))
 			if sum, ok := plus(invoiced[order], invoices.value(r, field.Total)); ok {
@@ -136,18 +137,19 @@ func (x *orderEntities) exposure(v childReader, account *crm.Record, creditOf fu
 		if rest, ok := plus(open, times(invoiced[r.ID], -1)); ok {
 			open = rest
 		}
-		if open.Int() > 0 && !x.isInvoicedElsewhere(r, hasInvoice[r.ID]) && !x.isHistory(r) {
+		if open.Int() > 0 && !x.isFullyInvoiced(r, hasInvoice[r.ID], hasDraft[r.ID]) && !x.isHistory(r) {
 			amounts = append(amounts, open)
 		}
 	}
 	return amounts, nil
 }
 
-// isInvoicedElsewhere reports whether an order was invoiced in another system, to another account, or on an invoice of
-// several orders.
-func (x *orderEntities) isInvoicedElsewhere(order *crm.Record, hasOwnInvoice bool) bool {
-	return !hasOwnInvoice &&
-		(x.order.value(order, field.Status).Str() == "invoiced" || x.order.value(order, field.InvoiceStatus).Str() == "all")
+// isFullyInvoiced reports whether nothing of an order remains to be billed, although its own invoices may add up to
+// less than its total. They can have lower prices or other rounding. Or the order was invoiced in another system, to
+// another account, or on an invoice of several orders.
+func (x *orderEntities) isFullyInvoiced(order *crm.Record, hasOwnInvoice, hasDraft bool) bool {
+	return !hasDraft && x.order.value(order, field.InvoiceStatus).Str() == "all" ||
+		!hasOwnInvoice && x.order.value(order, field.Status).Str() == "invoiced"
 }
 
 // isHistory reports whether an order was entered as having shipped on an earlier day.

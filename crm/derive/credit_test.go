@@ -128,6 +128,18 @@ func TestCredit_UnapprovedOrderCannotBeInvoicedThroughItsLines(t *testing.T) {
 	fx.mustAccept(fx.do("edit invoice/i status=issued"))
 }
 
+func TestCredit_OrderInvoicedAtALowerPriceLeavesNoRemainder(t *testing.T) {
+	fx := newCreditFixture(t)
+	fx.mustAccept(fx.do("create order/a account=acme order_date=1970-01-01 status=confirmed",
+		"create order_line/a1 order=a quantity=1 unit_price=80_EUR"))
+	fx.mustAccept(fx.do(confirmedOrder("probe", "1000_EUR")))
+	fx.mustAccept(fx.do("create invoice/i account=acme order=a invoice_date=1970-01-01",
+		"create invoice_line/1 invoice=i order_line=a1 quantity=1 unit_price=50_EUR"))
+	fx.wantOverLimit("probe", "1080.00 EUR", "100.00 EUR")
+	fx.mustAccept(fx.do("edit invoice/i status=issued"))
+	fx.wantOverLimit("probe", "1050.00 EUR", "100.00 EUR")
+}
+
 func TestCredit_ConvertsCurrencies(t *testing.T) {
 	fx := newCreditFixture(t)
 	fx.mustAccept(fx.do(confirmedOrder("a", "150_USD")))
