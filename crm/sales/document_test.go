@@ -450,8 +450,7 @@ func TestDocumentConversion_FreightIsChargedOnce(t *testing.T) {
 	fx.want("invoice/c", "balance=0.00 EUR", "payment_status=credited")
 }
 
-// Despite rounding, an order's invoices add up to its total, and an invoice's credit notes add up to the
-// invoice total.
+// Despite rounding, an invoice's credit notes add up to its total. Invoices have no rounding line.
 func TestDocumentConversion_PartsAddUpToTotal(t *testing.T) {
 	fx := newFixture(t)
 	n := 0
@@ -483,6 +482,13 @@ func TestDocumentConversion_PartsAddUpToTotal(t *testing.T) {
 			fx.must(fx.convert(from, nameOf(to, 0), sales.DocumentConversion{}))
 			entity, _, _ := strings.Cut(from, "/")
 			fx.view(func(tx *store.Tx) {
+				if to == "invoice" {
+					line, err := tx.Record(catalog.InvoiceLine, fx.id(nameOf(to, 0)).Derive("rounding"))
+					if line != nil || err != nil {
+						t.Fatalf("got the rounding line %v and the error %v, want neither", line, err)
+					}
+					return
+				}
 				source, target, sum := tx.Schema().Entity(entity), tx.Schema().Entity(to), crm.Value{}
 				for r, err := range tx.Children(crm.Child{Entity: target, Field: target.Field(entity)}, fx.id(from)) {
 					fx.must(err)

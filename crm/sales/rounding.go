@@ -13,12 +13,13 @@ import (
 // discount.
 const maxRoundingAttempts = 100
 
-// adjustRounding adds a rounding line to the last invoice of an order or the last credit note of an
-// invoice. Each document is rounded separately, but together they must equal the total of From. It adds
-// nothing if a user changed a price or a discount, because that difference is intentional.
+// adjustRounding adds a rounding line to the last credit note of an invoice. Each credit note is rounded separately,
+// but together they must settle the invoice. It adds nothing if a user changed a price or a discount, because that
+// difference is intentional. An invoice gets no such line: it bills its own lines and their tax, and so the invoices of
+// an order can differ from its total by their rounding.
 func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
 	total := c.source.Row(c.From).Value(field.Total)
-	if !c.isLast || len(c.earlierDocs) == 0 || c.target.Field(field.Total) == nil || total.IsNull() {
+	if c.Target != "credit_note" || !c.isLast || len(c.earlierDocs) == 0 || total.IsNull() {
 		return ops, nil
 	}
 	if !c.sameTerms(ops[0].Draft()) {
@@ -35,22 +36,45 @@ func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
 			return ops, nil
 		}
 	}
+	// A taxed line can make the total skip the wanted amount, so each rate is tried, and last a line without tax.
+	for _, taxedLike := range append(c.linePerTaxRate(ops[1:]), crm.Row{}) {
+		if adjusted := c.roundTo(want, ops, taxedLike); adjusted != nil {
+			return adjusted, nil
+		}
+	}
+	return ops, nil
+}
+
+// linePerTaxRate returns the first of the new lines at each tax rate.
+func (c *converter) linePerTaxRate(lines []crm.Op) (out []crm.Row) {
+	for i := range lines {
+		line := c.targetLine.Row(lines[i].Draft())
+		sameRate := func(other crm.Row) bool { return other.Value(field.TaxRate).Equal(line.Value(field.TaxRate)) }
+		if line.Has(field.TaxRate) && !slices.ContainsFunc(out, sameRate) {
+			out = append(out, line)
+		}
+	}
+	return out
+}
+
+// roundTo returns ops with the rounding line that makes their total equal want, or nil if there is none.
+func (c *converter) roundTo(want crm.Value, ops []crm.Op, taxedLike crm.Row) []crm.Op {
 	// maxDiff bounds the rounding error: half a cent per line amount, tax and discount.
 	maxDiff := int64((len(c.earlierDocs) + 2) * (c.lineCount + 1))
-	cents := int64(0)
+	cents, digits := int64(0), money.MinorDigits(want.Currency())
 	for range maxRoundingAttempts {
-		adjusted := c.withRoundingLine(ops, crm.DecimalValue(cents, money.MinorDigits(total.Currency()), total.Currency()))
+		adjusted := c.withRoundingLine(ops, crm.DecimalValue(cents, digits, want.Currency()), taxedLike)
 		computed, err := derive.TotalOf(c.view.Schema(), adjusted)
 		diff, ok := crm.Add(want, negative(computed))
 		switch {
-		case err != nil, !ok, diff.Scale() != money.MinorDigits(total.Currency()), max(diff.Int(), -diff.Int()) > maxDiff:
-			return ops, nil
+		case err != nil, !ok, diff.Scale() != digits, max(diff.Int(), -diff.Int()) > maxDiff:
+			return nil
 		case diff.Int() == 0:
-			return adjusted, nil
+			return adjusted
 		}
 		cents += diff.Int()
 	}
-	return ops, nil
+	return nil
 }
 
 // sameTerms reports whether a document has the same discount and tax settings as From, and the same
@@ -87,8 +111,8 @@ func (c *converter) sameFields(a *crm.Entity, r *crm.Record, b *crm.Entity, s *c
 	return !slices.ContainsFunc(names, func(name string) bool { return !a.Row(r).Value(name).Equal(b.Row(s).Value(name)) })
 }
 
-// withRoundingLine returns ops plus a rounding line for amount.
-func (c *converter) withRoundingLine(ops []crm.Op, amount crm.Value) []crm.Op {
+// withRoundingLine returns ops plus a rounding line for amount, with the tax of the line taxedLike if it exists.
+func (c *converter) withRoundingLine(ops []crm.Op, amount crm.Value, taxedLike crm.Row) []crm.Op {
 	if amount.Int() == 0 {
 		return ops
 	}
@@ -97,5 +121,10 @@ func (c *converter) withRoundingLine(ops []crm.Op, amount crm.Value) []crm.Op {
 	line.set(c.targetLine, field.Description, crm.TextValue("Rounding"))
 	line.set(c.targetLine, field.Quantity, crm.DecimalValue(1, 0, ""))
 	line.set(c.targetLine, field.UnitPrice, amount)
+	for _, name := range []string{field.TaxRate, field.TaxCode} {
+		if taxedLike.Exists() && taxedLike.Has(name) {
+			line.set(c.targetLine, name, taxedLike.Value(name))
+		}
+	}
 	return appendFillOp(ops[:len(ops):len(ops)], RecordRef{c.targetLine, c.id.Derive("rounding")}, nil, line)
 }
