@@ -253,6 +253,24 @@ func TestOffline_TakenKeyStrandsNoLaterWork(t *testing.T) {
 	hq.WantCount(t, "order_line", `product == "`+product+`"`, 1)
 }
 
+func TestOffline_DocumentKeepsItsTaxBasis(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	account := branch.Create(t, "account", api.Fields{"name": "Marram"})
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	order := branch.Create(t, "order", api.Fields{"account": account, "order_date": "2026-12-01"})
+	branch.Create(t, "order_line", api.Fields{"order": order, "quantity": 1, "unit_price": "100 EUR", "tax_rate": "20"})
+	var spec schemadiff.Spec
+	must(t, json.Unmarshal([]byte(`{"entities": [{"name": "order", "fields": [{"name": "tax_included", "default": "true"}]}]}`), &spec))
+	_, err := hq.Client.Schema().Apply(t.Context(), spec, false)
+	must(t, err)
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	hq.WantCount(t, "order", "", 1)
+	hq.WantCount(t, "order", "tax_included == true", 0)
+}
+
 func TestOffline_OpportunityFollowsARemovedStage(t *testing.T) {
 	t.Parallel()
 	hq, branch := servertest.NewPair(t)

@@ -88,13 +88,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
     allFields.filter((f) => !isEmpty(typed[f.name] ?? null)).map((f) => [f.name, toApiValue(f, typed[f.name] ?? null)]),
   );
   const valid = Object.keys(validateFields(allFields, typed)).length === 0;
-  // Without a value, the masters would apply their default, which can change while a branch is offline.
-  const taxBasis = Object.fromEntries(
-    fieldsNamed(entity, ["tax_included"])
-      .filter((f) => !f.read_only)
-      .map((f) => [f.name, f.default === "true"]),
-  );
-  const createOp: Op = { op: "create", entity: entity.name, record: id, fields: { ...taxBasis, ...values } };
+  const createOp: Op = { op: "create", entity: entity.name, record: id, fields: values };
   const currency = String(values.currency ?? defaults.currency).toUpperCase();
   const editor = useLines({
     document: entity,
