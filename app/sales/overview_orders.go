@@ -106,6 +106,12 @@ func (o *overviewWriter) writeBalance() {
 }
 
 func (o *overviewWriter) writeReceivable(sum receivable) {
+	switch { // credit offsets the invoices that are not yet due, and then those that are
+	case sum.balance.Int() <= 0:
+		sum.overdue = crm.DecimalValue(0, sum.overdue.Scale(), sum.overdue.Currency())
+	case crm.Compare(sum.overdue, sum.balance) > 0:
+		sum.overdue = sum.balance
+	}
 	o.out = app.AppendValue(append(o.out, `{"balance":`...), sum.balance)
 	o.out = app.AppendValue(append(o.out, `,"overdue":`...), sum.overdue)
 	if sum.unallocated.Int() != 0 {

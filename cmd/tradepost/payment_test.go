@@ -14,8 +14,13 @@ func TestUnallocatedPayment_ReducesTheAccountBalance(t *testing.T) {
 	createRecord(t, d, "invoice", "account="+acme, "number=I-1", "invoice_date=2026-10-01", "due_date=2026-11-01", "total=100 EUR", "status=issued")
 	payment := createRecord(t, d, "payment", "account.external_id=ACME", "number=P-1", "payment_date=2026-11-02", "amount=130 EUR").ID
 	show := func() string { return mustRun(t, d, "record", "customer", "show", acme) }
-	const unallocated = "-30.00 EUR after 130.00 EUR of unallocated payments; 100.00 EUR of invoices is overdue"
+	const unallocated = "-30.00 EUR after 130.00 EUR of unallocated payments"
 	wantContains(t, show(), unallocated, "P-1")
+	if got := show(); strings.Contains(got, "is overdue") {
+		t.Errorf("an account in credit has an overdue amount:\n%s", got)
+	}
+	mustRun(t, d, "record", "update", "payment", payment, "amount=70 EUR")
+	wantContains(t, show(), "of which 30.00 EUR is overdue")
 
 	mustRun(t, d, "record", "update", "payment", payment, "invoice.number=I-1", "amount=60 EUR")
 	if got := show(); !strings.Contains(got, "40.00 EUR, of which 40.00 EUR is overdue") || strings.Contains(got, "unallocated") {

@@ -98,13 +98,10 @@ func (overview customerOverview) write(w io.Writer) {
 
 func formatBalance(o api.Balance) string {
 	text := formatMoney(o.Balance)
-	switch overdue := strings.Trim(o.Overdue.Amount, "0.") != ""; {
-	case o.Unallocated != nil:
+	if o.Unallocated != nil {
 		text += " after " + formatMoney(*o.Unallocated) + " of unallocated payments"
-		if overdue {
-			text += "; " + formatMoney(o.Overdue) + " of invoices is overdue"
-		}
-	case overdue:
+	}
+	if strings.Trim(o.Overdue.Amount, "0.") != "" {
 		text += ", of which " + formatMoney(o.Overdue) + " is overdue"
 	}
 	return text
