@@ -110,7 +110,7 @@ var builtinDashboards = []struct {
 		{"Tax credited by rate", "credit_note_line", eachTax, taxByRate, "credit_note." + issued, "credit_note.credit_date:last_month", "", "table", 2},
 		{"Invoiced by territory", "invoice", "issued_territory", netAndTax + ", sum(other_tax)", issued, "invoice_date:last_month", "", "table", 2},
 		{"Credited by territory", "credit_note", "invoice.issued_territory", netAndTax + ", sum(other_tax)", issued, "credit_date:last_month", "", "table", 2},
-		{"Aged receivables", "invoice", "account, (today-due_date):30 as days_overdue", "sum(balance) as open", OutstandingInvoices, "", "", "pivot", 4}}},
+		{"Aged receivables", "invoice", "account, (due_date-today):30 as days_until_due", "sum(balance) as open", OutstandingInvoices, "", "", "pivot", 4}}},
 }
 
 // DashboardRequests returns one request per built-in dashboard, which creates the dashboard and its

@@ -186,7 +186,7 @@ const definitions: Record<string, Definition> = {
     entity: "invoice",
     where: outstanding,
     group: (r, account) =>
-      `${account?.id},${Math.floor((Date.parse(day(0)) - Date.parse(String(r.due_date))) / 86_400_000 / 30) * 30}`,
+      `${account?.id},${Math.floor((Date.parse(String(r.due_date)) - Date.parse(day(0))) / 86_400_000 / 30) * 30}`,
     value: money("balance"),
   },
 };

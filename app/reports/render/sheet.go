@@ -118,8 +118,8 @@ func (s *Sheet) formatGroup(calendar report.Calendar, g report.Group, v crm.Valu
 	switch {
 	case g.Cycle != "":
 		return s.cycleLabel(g.Cycle, v.Int())
-	case g.Width > 0 && g.Name == daysOverdue:
-		return s.overdueLabel(v.Int(), g.Width)
+	case g.Width > 0 && g.Name == daysUntilDue:
+		return s.dueLabel(v.Int(), g.Width)
 	case g.Width > 0:
 		return report.RangeLabel(v.Int(), g.Width)
 	case g.Expr != nil:
@@ -141,13 +141,13 @@ func (s *Sheet) formatGroup(calendar report.Calendar, g report.Group, v crm.Valu
 	return v.String()
 }
 
-// daysOverdue is the name of a group whose ranges are worded as in an aging report.
-const daysOverdue = "days_overdue"
+// daysUntilDue is the name of a group whose ranges are worded as in an aging report.
+const daysUntilDue = "days_until_due"
 
-func (s *Sheet) overdueLabel(first, width int64) string {
-	text, last := "{from}–{to} days overdue", first+width-1
+func (s *Sheet) dueLabel(first, width int64) string {
+	text, last := "Due in {from}–{to} days", first+width-1
 	if first < 0 {
-		text, first, last = "Due in {from}–{to} days", -last, -first
+		text, first, last = "{from}–{to} days overdue", -last, -first
 	}
 	return s.texts.Say(text, "from", strconv.FormatInt(first, 10), "to", strconv.FormatInt(last, 10))
 }

@@ -113,9 +113,9 @@ func TestSheet_WordsAgingAndOrdersByName(t *testing.T) {
 	row := func(account byte, days int64) []crm.Value {
 		return []crm.Value{crm.LinkValue(crm.RecordID{account}), crm.IntegerValue(days), crm.TextValue("EUR"), crm.DecimalValue(100, 2, "EUR")}
 	}
-	spec := report.Spec{Groups: "account, (today-due_date):30 as days_overdue", Measures: "sum(balance) as open"}
-	got := invoiceCSV(t, spec, map[crm.RecordID]string{{1}: "Zeta", {2}: "École"}, row(1, -30), row(2, 30))
-	want := "Account,Days overdue,Currency,Outstanding\nÉcole,30–59 days overdue,EUR,1.00\nZeta,Due in 1–30 days,EUR,1.00\n"
+	spec := report.Spec{Groups: "account, (due_date-today):30 as days_until_due", Measures: "sum(balance) as open"}
+	got := invoiceCSV(t, spec, map[crm.RecordID]string{{1}: "Zeta", {2}: "École"}, row(1, -30), row(2, 0))
+	want := "Account,Days until due,Currency,Outstanding\nÉcole,Due in 0–29 days,EUR,1.00\nZeta,1–30 days overdue,EUR,1.00\n"
 	if !strings.Contains(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

@@ -142,17 +142,17 @@ test("a pivot table has totals for each currency, which it names only if there a
 });
 
 test("an aging report words its ranges, and orders the customers by name", () => {
-  const query = { entity: "opportunity", group: "account, (today-due_date):30 as days_overdue", measure: "count" };
+  const query = { entity: "opportunity", group: "account, (due_date-today):30 as days_until_due", measure: "count" };
   const columns: ReportColumn[] = [
     { name: "account", kind: "link" },
-    { name: "days_overdue", kind: "integer", width: 30 },
+    { name: "days_until_due", kind: "integer", width: 30 },
     { name: "count", kind: "integer" },
   ];
   const rows = [
     [{ id: "a", title: "Zeta" }, -30, 1],
-    [{ id: "b", title: "École" }, 30, 1],
+    [{ id: "b", title: "École" }, 0, 1],
   ];
   const table = crosstabOf(shapeOf(schema, query, { columns, rows, totals: [], mixed: 0 }) as Shape);
-  expect(table.columns.map((c) => c.name)).toEqual(["Due in 1–30 days", "30–59 days overdue"]);
+  expect(table.columns.map((c) => c.name)).toEqual(["1–30 days overdue", "Due in 0–29 days"]);
   expect(table.lines.map((line) => line.name)).toEqual(["École", "Zeta"]);
 });

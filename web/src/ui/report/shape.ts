@@ -235,7 +235,7 @@ const aliasLabels = (): Record<string, string> => ({
   open: i18n.t("Outstanding"),
   to_date: i18n.t("Total to date"),
   tax: i18n.t("Tax"),
-  days_overdue: i18n.t("Days overdue"),
+  days_until_due: i18n.t("Days until due"),
   hours: i18n.t("Hours"),
   score: i18n.t("Score"),
 });
@@ -300,18 +300,18 @@ export function formatValue(header: Header, value: unknown): string {
   if (header.names) return header.names.get(String(value)) ?? String(value);
   if (header.cycle) return cycleLabel(header.cycle, Number(value));
   if (header.percent) return formatPercent(value);
-  if (header.width && header.name === "days_overdue") return overdueLabel(Number(value), header.width);
+  if (header.width && header.name === "days_until_due") return dueLabel(Number(value), header.width);
   if (header.width) return [0, header.width].map((n) => numberFormat({}).format(Number(value) + n)).join(" – <");
   return header.bucket
     ? bucketLabel(header.bucket, String(value), header.fiscalYearStart)
     : textOf(header.field, value);
 }
 
-function overdueLabel(first: number, width: number): string {
+function dueLabel(first: number, width: number): string {
   const last = first + width - 1;
   return first < 0
-    ? i18n.t("Due in {from}–{to} days", { from: -last, to: -first })
-    : i18n.t("{from}–{to} days overdue", { from: first, to: last });
+    ? i18n.t("{from}–{to} days overdue", { from: -last, to: -first })
+    : i18n.t("Due in {from}–{to} days", { from: first, to: last });
 }
 
 // formatPercent formats a number in which 100 is the whole.
