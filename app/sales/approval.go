@@ -27,10 +27,13 @@ func Shortfall(rd *app.Reader, in app.ByID) (api.OrderShortfall, error) {
 	}
 	seesCredit := sees("account", field.CreditLimit) && sees("order", field.Total) && sees("invoice", field.Balance)
 	if !sees("order", field.Shortfall) || out.Credit != nil && !seesCredit {
-		return api.OrderShortfall{}, &crm.Error{Code: crm.CodeForbidden, Item: "order",
-			Message: "your role does not let you see the figures of this check; ask an administrator"}
+		return api.OrderShortfall{}, hiddenFiguresError("order")
 	}
 	return out, nil
+}
+
+func hiddenFiguresError(entity string) error {
+	return &crm.Error{Code: crm.CodeForbidden, Item: entity, Message: "your role does not let you see these figures; ask an administrator"}
 }
 
 func currentShortfall(rd *app.Reader, in app.ByID) (out api.OrderShortfall, err error) {

@@ -122,18 +122,29 @@ func (o *overviewWriter) writeReceivable(sum receivable) {
 
 // forEach calls fn for each of the customer's records that the section selects.
 func (o *overviewWriter) forEach(s section, fn func(crm.Row)) {
-	l, ok := o.sectionQuery(s)
-	l.Limit = query.MaxLimit
-	for ok && o.err == nil {
-		page, err := o.rd.List(l)
-		o.err = err
-		o.rd.RecordsScanned += page.Scanned
+	if l, ok := o.sectionQuery(s); ok && o.err == nil {
+		err := forEachRow(o.rd, l, fn)
+		o.err = cmp.Or(o.err, err)
+	}
+}
+
+// forEachRow calls fn for the records on all pages of a list.
+func forEachRow(rd *app.Reader, l query.List, fn func(crm.Row)) error {
+	for l.Limit = query.MaxLimit; ; {
+		page, err := rd.List(l)
+		rd.RecordsScanned += page.Scanned
 		for _, rec := range page.Records {
 			fn(l.Entity.Row(rec))
 		}
-		l.Cursor = page.Next
-		ok = page.Next != ""
+		if l.Cursor = page.Next; page.Next == "" || err != nil {
+			return err
+		}
 	}
+}
+
+func balanceTooLargeError() error {
+	const message = "the total of the invoices and payments is too large; check their amounts"
+	return &crm.Error{Code: crm.CodeInvalid, Item: "balance", Message: message}
 }
 
 // add adds r to the sum for its currency. Parts of r that are Null count as zero.
@@ -149,8 +160,7 @@ func (o *overviewWriter) add(sums map[string]receivable, r receivable) {
 		}
 		var fits bool
 		if *total, fits = crm.Add(*total, v); !fits {
-			const message = "the total of the invoices and payments is too large; check their amounts"
-			o.err = cmp.Or(o.err, error(&crm.Error{Code: crm.CodeInvalid, Item: "balance", Message: message}))
+			o.err = cmp.Or(o.err, balanceTooLargeError())
 			return
 		}
 	}

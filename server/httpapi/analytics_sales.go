@@ -3,6 +3,7 @@ package httpapi
 import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/app/sales"
 )
 
 func salesAnalysisRoutes(cfg *Config) []route {
@@ -16,6 +17,8 @@ func salesAnalysisRoutes(cfg *Config) []route {
 			handleCall(a.Trends).withQueryMetrics("report"), "List the groups whose revenue grew and shrank most"),
 		newRoute("GET /api/v1/analytics/targets", "analyze_targets", staff, app.AuditRead,
 			handleCall(cfg.Reports.Targets).withQueryMetrics("report"), "Get won, pipeline and target for each salesperson"),
+		newRoute("GET /api/v1/analytics/receivables", "analyze_receivables", staff, app.AuditRead,
+			handleRead("report", sales.Receivables), "Get what each customer owed on a day, by age"),
 		newRoute("PUT /api/v1/analytics/targets", "set_target", staff, app.AuditEdit,
 			handleCall(reports.SetTarget), "Set or remove a user's monthly target"),
 	}

@@ -24,6 +24,7 @@ const pages = {
   forecast: "/app/insights/forecast",
   funnel: "/app/insights/funnel",
   trends: "/app/insights/trends",
+  receivables: "/app/insights/receivables",
   reports: "/app/reports",
   report: "/app/reports/new",
   settings: "/app/admin",

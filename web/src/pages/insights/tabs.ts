@@ -29,6 +29,12 @@ export const tabs: InsightTab[] = [
   },
   { id: "trends", label: () => i18n.t("Trends"), needs: ["{sale}.total"], Content: lazy(() => import("./TrendsTab")) },
   {
+    id: "receivables",
+    label: () => i18n.t("Receivables"),
+    needs: ["invoice.balance", "payment.amount", "credit_note.total"],
+    Content: lazy(() => import("./ReceivablesTab")),
+  },
+  {
     id: "segments",
     label: () => i18n.t("Segments"),
     needs: ["account", "{sale}"],
