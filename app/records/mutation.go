@@ -23,12 +23,13 @@ func Mutate(ctx context.Context, c *app.Call, m api.MutationRequest) (app.Writte
 
 // Preview returns the records as Mutate would leave them, or the error that Mutate would return. It
 // changes nothing.
-func Preview(ctx context.Context, c *app.Call, m api.MutationRequest) (api.MutationPreview, error) {
+// The second result is all records that the edit would write, which are not scoped to the caller.
+func Preview(ctx context.Context, c *app.Call, m api.MutationRequest) (api.MutationPreview, []*crm.Record, error) {
 	out := api.MutationPreview{Records: []json.RawMessage{}}
 	c.EntersValues = true
 	decision, err := c.Try(ctx, func(rd *app.Reader, ed *app.Edit) error { return buildMutationEdit(rd, m, ed) })
 	if err != nil {
-		return out, err
+		return out, nil, err
 	}
 	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) error {
 		enc := app.Encoder{Reader: rd}
@@ -47,7 +48,7 @@ func Preview(ctx context.Context, c *app.Call, m api.MutationRequest) (api.Mutat
 		}
 		return nil
 	})
-	return out, err
+	return out, decision.Writes, err
 }
 
 func indexedName(list string, i int) string { return fmt.Sprintf("%s[%d]", list, i) }

@@ -21,15 +21,19 @@ func Shortfall(rd *app.Reader, in app.ByID) (api.OrderShortfall, error) {
 	if err != nil {
 		return out, err
 	}
+	if !maySee(rd, out) {
+		return api.OrderShortfall{}, hiddenFiguresError("order")
+	}
+	return out, nil
+}
+
+func maySee(rd *app.Reader, s api.OrderShortfall) bool {
 	sees := func(entity, name string) bool {
 		e := rd.Schema().Entity(entity)
 		return e != nil && e.Field(name) != nil
 	}
 	seesCredit := sees("account", field.CreditLimit) && sees("order", field.Total) && sees("invoice", field.Balance)
-	if !sees("order", field.Shortfall) || out.Credit != nil && !seesCredit {
-		return api.OrderShortfall{}, hiddenFiguresError("order")
-	}
-	return out, nil
+	return sees("order", field.Shortfall) && (s.Credit == nil || seesCredit)
 }
 
 func hiddenFiguresError(entity string) error {
@@ -41,14 +45,19 @@ func currentShortfall(rd *app.Reader, in app.ByID) (out api.OrderShortfall, err 
 	if err != nil || !e.Row(order).Has(field.Shortfall) {
 		return out, err
 	}
-	if e, order, err = app.LiveRecord(rd.Unscoped(), "order", in.ID); err != nil {
+	if _, order, err = app.LiveRecord(rd.Unscoped(), "order", in.ID); err != nil {
 		return out, err
 	}
+	return shortfallIn(rd, rd.Unscoped(), order)
+}
+
+// shortfallIn computes the figures of an order from v, which must be unscoped.
+func shortfallIn(rd *app.Reader, v crm.View, order *crm.Record) (out api.OrderShortfall, err error) {
 	now, err := rd.LocalNow()
 	if err != nil {
 		return out, err
 	}
-	s, err := derive.CurrentShortfall(rd.Unscoped(), order, crm.DateValue(now))
+	s, err := derive.CurrentShortfall(v, order, crm.DateValue(now))
 	if err != nil {
 		return out, err
 	}
@@ -61,7 +70,7 @@ func currentShortfall(rd *app.Reader, in app.ByID) (out api.OrderShortfall, err 
 			out.Credit.OwedWithOthers = moneyOf(s.OwedWithOthers)
 		}
 	}
-	figures, err := json.Marshal([]any{out, e.Row(order).Value(field.Total).String()})
+	figures, err := json.Marshal([]any{out, v.Schema().Row(order).Value(field.Total).String()})
 	sum := sha256.Sum256(figures)
 	out.Digest = hex.EncodeToString(sum[:8])
 	return out, err

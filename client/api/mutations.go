@@ -26,4 +26,6 @@ type Guard struct {
 // order's totals. Data that the author may not read is omitted.
 type MutationPreview struct {
 	Records []json.RawMessage `json:"records"`
+
+	Shortfall *OrderShortfall `json:"shortfall,omitempty" doc:"The figures of the first order that would await approval, if the caller may see them"`
 }

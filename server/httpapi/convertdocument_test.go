@@ -154,6 +154,9 @@ func TestOrderShortfall_RefusesARoleThatHidesTheCreditLimit(t *testing.T) {
 	m.create(t, "system", "user", `{"name":"Ivo","email":"ivo@example.com","roles":["intern"],"site":"lisbon"}`)
 	path := "/api/v1/order/" + order + "/shortfall"
 	wantTexts(t, m.do(t, "ivo@example.com", "GET", path, "", 200), "10.00")
+	another := `{"ops":[{"op":"create","entity":"order","fields":` +
+		`{"account":"` + acme + `","order_date":"2026-11-01","status":"confirmed","total":"30.00 EUR"}}]}`
+	wantTexts(t, m.do(t, "system", "POST", "/api/v1/mutations/preview", another, 200), `"owed":{"amount":"30.00"`, `"amount":"54.00"`)
 
 	m.create(t, "system", "permission", `{"role":"intern","entity":"account","read":"all","hidden":["credit_limit"]}`)
 	if got := m.do(t, "ivo@example.com", "GET", path, "", 403); strings.Contains(got, "10.00") || strings.Contains(got, "digest") {

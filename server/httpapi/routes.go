@@ -68,7 +68,7 @@ func (s *Server) recordRoutes() []route {
 
 		newRoute("POST /api/v1/mutations", "mutate", staff, app.AuditEdit, handleCall(records.Mutate), "Edit several records atomically", mayCreate),
 		newRoute("POST /api/v1/mutations/preview", "preview_mutation", staff, app.AuditRead,
-			handleCall(records.Preview), "Preview a mutation, with its totals, without saving it", supportsWait),
+			handleCall(sales.Preview), "Preview a mutation, with its totals, without saving it", supportsWait),
 		newRoute("POST /api/v1/undo", "undo", staff, app.AuditEdit, handleCall(records.Undo), "Undo an edit, except for values that have changed since"),
 		newRoute("GET /api/v1/lookup", "lookup", staff, app.AuditRead,
 			handleRead("point", records.Lookup), "Find one record by its external ID, another key or its name"),

@@ -284,7 +284,7 @@ func previewChange(ctx context.Context, c *app.Call, in previewArgs) (any, error
 	if err != nil {
 		return nil, err
 	}
-	return records.Preview(ctx, c, m)
+	return sales.Preview(ctx, c, m)
 }
 
 type createArgs struct {

@@ -6,8 +6,8 @@ import type { Item } from "./types";
 
 // previewMutation returns the records as an edit would leave them, including computed totals. Nothing is
 // saved.
-export const previewMutation = async (ops: Op[], signal?: AbortSignal): Promise<Item[]> =>
-  (await api.post("/mutations/preview", { body: { ops }, signal })).records;
+export const previewMutation = async (ops: Op[]): Promise<Item[]> =>
+  (await api.post("/mutations/preview", { body: { ops } })).records;
 
 // useMutationPreview previews an edit as the user types. It keeps the last result until a newer one
 // arrives.
@@ -16,11 +16,13 @@ export function useMutationPreview(ops: Op[] | undefined) {
   const enabled = serialized !== "" && serialized !== "[]";
   const preview = useQuery({
     queryKey: ["trial", serialized],
-    queryFn: ({ signal }) => previewMutation(JSON.parse(serialized), signal),
+    queryFn: ({ signal }) => api.post("/mutations/preview", { body: { ops: JSON.parse(serialized) as Op[] }, signal }),
     placeholderData: keepPreviousData,
     enabled: enabled,
     retry: false,
     gcTime: 10_000,
   });
-  return { records: enabled ? (preview.data ?? []) : [], error: enabled ? preview.error : null };
+  const data = enabled ? preview.data : undefined;
+  const records: Item[] = data?.records ?? [];
+  return { records, shortfall: data?.shortfall, error: enabled ? preview.error : null };
 }

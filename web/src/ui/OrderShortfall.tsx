@@ -24,11 +24,9 @@ function describeCredit({ limit, owed, owed_with_others: all }: Api["CreditCheck
   ];
 }
 
-// OrderShortfall shows the credit and stock that an order needs approval for.
-export function OrderShortfall({ order }: { order: Item }) {
-  const { data, error } = useOrderShortfall(order);
-  if (error || !data?.digest) return <ErrorAlert error={error} />;
-  const lines = [
+// describeShortfall has one line for each figure.
+export function describeShortfall(data: Api["OrderShortfall"]): string {
+  return [
     ...(data.credit ? describeCredit(data.credit) : []),
     ...(data.stock ?? []).map((s) =>
       i18n.t("{product}: {needed} needed, {available} available", {
@@ -37,10 +35,16 @@ export function OrderShortfall({ order }: { order: Item }) {
         available: formatDecimal(s.available),
       }),
     ),
-  ];
+  ].join("\n");
+}
+
+// OrderShortfall shows the credit and stock that an order needs approval for.
+export function OrderShortfall({ order }: { order: Item }) {
+  const { data, error } = useOrderShortfall(order);
+  if (error || !data?.digest) return <ErrorAlert error={error} />;
   return (
     <Text size="sm" style={{ whiteSpace: "pre-line" }}>
-      {lines.join("\n") || i18n.t("There is now enough credit and stock for this order.")}
+      {describeShortfall(data) || i18n.t("There is now enough credit and stock for this order.")}
     </Text>
   );
 }

@@ -35,7 +35,9 @@ export function LineAlerts({ editor }: { editor: LinesState }) {
     <>
       {editor.approval !== undefined && (
         <Alert color="orange" mt="sm" role="status" title={i18n.t("This order requires approval by head office")}>
-          <Text size="sm">{editor.approval}</Text>
+          <Text size="sm" style={{ whiteSpace: "pre-line" }}>
+            {editor.approval}
+          </Text>
         </Alert>
       )}
       <ErrorAlert error={error} mt="sm" />

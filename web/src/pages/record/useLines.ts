@@ -7,6 +7,7 @@ import type { Entity, Item } from "../../api/types";
 import type { DraftState } from "../../ui/draft";
 import { serverErrors } from "../../ui/form/errors";
 import { invalidNumberMessage } from "../../ui/inputValue";
+import { describeShortfall } from "../../ui/OrderShortfall";
 import { hasForeignPrice, invalidFields, opsOf, type Row, type Sheet, sheetOf } from "./rows";
 import { columnsOf } from "./Sheet";
 
@@ -72,6 +73,7 @@ export function useLines({
   const orderAwaitingApproval = [...confirmationPreview.records, ...preview.records].find(
     (r) => r.id === id && r.approval === "waiting",
   );
+  const shortfall = confirmationPreview.shortfall ?? preview.shortfall;
 
   const validate = () => {
     const invalid = sheet.rows.flatMap((row): [string, Record<string, string>][] => {
@@ -110,7 +112,9 @@ export function useLines({
     ops,
     preview: preview.records,
     documentPreview: preview.records.find((r) => r.id === id),
-    approval: orderAwaitingApproval && String(orderAwaitingApproval.shortfall ?? ""),
+    approval:
+      orderAwaitingApproval &&
+      (shortfall ? describeShortfall(shortfall) : String(orderAwaitingApproval.shortfall ?? "")),
     previewError:
       preview.error instanceof Problem && preview.error.code !== "unreachable" ? preview.error.message : undefined,
     errors,
