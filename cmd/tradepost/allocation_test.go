@@ -44,7 +44,11 @@ func TestAllocation(t *testing.T) {
 		t.Errorf("ship a rejected order: exit %d\n%s", r.code, r.stderr)
 	}
 	mustRun(t, d, "record", "update", "order", order.ID, "status=confirmed")
-	mustRun(t, d, "sales", "order", "approve", order.Text("number"))
+	if r := tradepost(t, d, "", "sales", "order", "approve", order.ID, "--digest", "outdated"); r.code != cli.ExitFailed {
+		t.Errorf("approve with an outdated digest: exit %d", r.code)
+	}
+	_, digest, _ := strings.Cut(mustRun(t, d, "sales", "order", "check", order.ID), "digest:")
+	mustRun(t, d, "sales", "order", "approve", order.Text("number"), "--digest", strings.Fields(digest)[0])
 	wantContains(t, collapseSpaces(mustRun(t, d, "record", "list", "allocation")), "hq Sextant 8 9 -1")
 	if r := tradepost(t, d, "", "sales", "order", "approve", order.ID); r.code != cli.ExitFailed {
 		t.Errorf("approve an order without a shortfall: exit %d", r.code)

@@ -21,7 +21,7 @@ func orderCommand(c *cli.Env) *cobra.Command {
 		orderApprovalCommand(c, "approve", "approved", "Approve an order that exceeds a credit limit or an allocation",
 			`Approve an order that exceeds its account's credit limit or its site's stock allocation. If
 there is not enough stock, approving it leaves too little to fill another order. Run
-"tradepost sales order check" first.`),
+"tradepost sales order check" first, and pass its digest with --digest.`),
 		orderApprovalCommand(c, "reject", "refused", "Reject an order that exceeds a credit limit or an allocation",
 			`Reject an order that exceeds its account's credit limit or its site's stock allocation. The
 order returns to draft and releases its stock and credit, unless it is partly shipped or
@@ -42,7 +42,12 @@ func orderCheck(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.Print(cli.NewDetail(s), func(w io.Writer) { writeShortfall(w, s) })
+			return c.Print(cli.NewDetail(s), func(w io.Writer) {
+				writeShortfall(w, s)
+				if s.Digest != "" {
+					fmt.Fprintln(w, "digest:", s.Digest)
+				}
+			})
 		}),
 	}
 }
@@ -71,7 +76,7 @@ func writeShortfall(w io.Writer, s api.OrderShortfall) {
 // orderApprovalCommand returns the approve or reject command. approval is the value that it stores in the
 // order's approval field.
 func orderApprovalCommand(c *cli.Env, verb, approval, short, long string) *cobra.Command {
-	var reason string
+	var reason, digest string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
 		Use:     verb + " ORDER",
@@ -81,6 +86,7 @@ func orderApprovalCommand(c *cli.Env, verb, approval, short, long string) *cobra
 		Example: "  tradepost sales order " + verb + ` ORD-LISBON-000042 --reason "Next delivery arrives on Monday"`,
 	}
 	cmd.Flags().StringVar(&reason, "reason", "", "reason to show to the salesperson")
+	cmd.Flags().StringVar(&digest, "digest", "", `digest from "sales order check"; fail if the figures have changed since`)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if reason == "" && approval == "refused" {
@@ -91,7 +97,7 @@ func orderApprovalCommand(c *cli.Env, verb, approval, short, long string) *cobra
 			if err != nil {
 				return client.EditResult{}, err
 			}
-			return cl.Sales().SetApproval(ctx, id.String(), api.OrderApprovalRequest{Approval: approval, Reason: reason}, w)
+			return cl.Sales().SetApproval(ctx, id.String(), api.OrderApprovalRequest{Approval: approval, Reason: reason, Digest: digest}, w)
 		})
 	}
 	return cmd
