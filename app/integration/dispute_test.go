@@ -316,6 +316,27 @@ func TestDispute_MovedAccountOffersOnlyPermittedActions(t *testing.T) {
 	}
 }
 
+func TestDispute_IsNotAppliedInPartForLackOfPermission(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	ivo, cashier := addColleague(t, hq, branch, "ivo", "sales"), addColleague(t, hq, branch, "eva", "billing")
+	account := ivo.add(t, "account", api.Fields{"name": "Marram"})
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	cashier.add(t, "payment", api.Fields{"account": account, "amount": "20 EUR", "payment_date": "2026-12-01"})
+	ivo.add(t, "order", api.Fields{"account": account, "order_date": "2026-12-01"})
+	hq.Patch(t, "account", account, api.Fields{"territory": "headoffice"})
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	_, reviewer := hq.AddUser(t, "billing", "hq")
+	item := openDisputes(t, reviewer, 1)[0]
+	if slices.Contains(item.Actions, "apply") {
+		t.Errorf("billing is offered %q for work that includes an order", item.Actions)
+	}
+	servertest.WantCode(t, decideDispute(t, reviewer, item, "apply"), crm.CodeForbidden)
+	hq.WantCount(t, "payment", "", 0)
+}
+
 // A reviewer applies an item without reading each edit, so it must not hide one that reaches further than the rest.
 func TestDispute_MovedAccountHidesNoWiderEdit(t *testing.T) {
 	t.Parallel()

@@ -134,7 +134,10 @@ func (r *reapplication) planDispute(rd *app.Reader, named *crm.Record) error {
 	if slices.SortFunc(r.items, crm.CompareEntries); len(r.items) == 0 {
 		r.items = append(r.items, named) // resolve explains why it cannot be applied
 	}
-	return nil
+	if len(r.items) == 1 { // it is checked with the reviewer's corrections
+		return nil
+	}
+	return checkWholeWork(rd, r.items)
 }
 
 func editOf(s crm.Stamp) crm.EditID { return crm.EditID{Node: s.Node, Seq: s.Seq} }

@@ -38,6 +38,9 @@ func describeHeld(rd *app.Reader, entries []*crm.Record, item *api.ReviewItem) (
 	}
 	item.Dependents, item.DependsOn = len(entries)-1, ""
 	item.Actions = slices.DeleteFunc(item.Actions, func(action string) bool { return action == "apply" })
+	if checkWholeWork(rd, entries) != nil {
+		return nil
+	}
 	blocked := map[string]bool{}    // the IDs of the entries that cannot be applied, and of the records that they create
 	for _, entry := range entries { // an entry that the caller cannot apply blocks only those that depend on it
 		described, err := reviewOf(rd, entry)
@@ -51,6 +54,20 @@ func describeHeld(rd *app.Reader, entries []*crm.Record, item *api.ReviewItem) (
 		blocked[described.ID] = true
 		for _, op := range described.Ops {
 			blocked[op.Record] = blocked[op.Record] || op.Op == "create" || op.Op == "fill"
+		}
+	}
+	return nil
+}
+
+// checkWholeWork returns an error if the caller lacks the permission for one of the entries' edits of business data. To
+// apply only the others could leave an invoice without its shipment.
+func checkWholeWork(rd *app.Reader, entries []*crm.Record) error {
+	for _, entry := range entries {
+		ops := slices.DeleteFunc(parseReviewOps(entry.Value(crm.ReviewOps).Str()), func(op crm.OpJSON) bool {
+			return !rd.Schema().Entity(op.Entity).IsBusinessData()
+		})
+		if err := precheck(rd, ops); crm.CodeOf(err) == crm.CodeForbidden {
+			return err
 		}
 	}
 	return nil

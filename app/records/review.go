@@ -153,9 +153,14 @@ func actionsFor(rd *app.Reader, rec *crm.Record, item api.ReviewItem) []string {
 	return out
 }
 
-// isForbidden reports whether the caller lacks a permission for the ops. An op with an invalid value is
-// checked without its values, because the caller can correct them.
+// isForbidden reports whether the caller lacks a permission for the ops.
 func isForbidden(rd *app.Reader, stored ...crm.OpJSON) bool {
+	return crm.CodeOf(precheck(rd, stored)) == crm.CodeForbidden
+}
+
+// precheck checks the caller's permissions for the ops. An op with an invalid value is checked without its values,
+// because the caller can correct them.
+func precheck(rd *app.Reader, stored []crm.OpJSON) error {
 	var ops []crm.Op
 	for _, op := range stored {
 		op.ETag = ""
@@ -168,7 +173,7 @@ func isForbidden(rd *app.Reader, stored ...crm.OpJSON) bool {
 		}
 		ops = append(ops, parsed...)
 	}
-	return crm.CodeOf(rd.PrecheckOps(ops)) == crm.CodeForbidden
+	return rd.PrecheckOps(ops)
 }
 
 // closingOp returns the op that closes a review item with the action.
