@@ -104,7 +104,19 @@ func SummarizeReviews(rd *app.Reader, in ReviewFilter) (api.ReviewSummary, error
 			out.Money++
 		}
 	}
-	return out, nil
+	out.Orders, err = countOrdersToApprove(rd)
+	return out, err
+}
+
+// countOrdersToApprove returns 0 at a branch, where nobody can approve an order.
+func countOrdersToApprove(rd *app.Reader) (int, error) {
+	l, visible, err := app.BuiltinList(rd.Schema(), "order", `approval == "waiting" && status != "cancelled"`, "")
+	if !visible || !rd.App.Env().Master {
+		return 0, err
+	}
+	l.Limit = query.MaxLimit
+	page, err := rd.List(l)
+	return len(page.Records), err
 }
 
 // A reviewQueue presents the stored review records, called entries, as one item per dispute.

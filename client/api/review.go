@@ -77,6 +77,8 @@ type ReviewSummary struct {
 	Fields   map[string]int `json:"fields"`
 	Sites    map[string]int `json:"sites"`
 	Users    map[string]int `json:"users"`
+
+	Orders int `json:"orders,omitempty" doc:"At a master, the orders that await approval, up to one page. They are not in total, and no filter applies."`
 }
 
 // A RelatedRecord is a record that is involved in a collision.

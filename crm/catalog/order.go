@@ -34,7 +34,7 @@ func order() *crm.Entity {
 			choice(45, "shipment_status", "Shipment status", fulfillmentStatus, derived),
 			choice(46, "invoice_status", "Invoice status", fulfillmentStatus, derived),
 			text(50, "site", "Site", lookup(crm.LookupSite), indexed, maxBytes(120)),
-			choice(51, "approval", "Approval status", options("waiting", "approved", "refused")),
+			choice(51, "approval", "Approval status", indexed, options("waiting", "approved", "refused")),
 			text(52, "shortfall", "Shortfall"),
 			text(53, "approval_reason", "Approval comments", maxBytes(1000)),
 			money(55, "credit_used", "Credit used"),

@@ -41,7 +41,7 @@ export const useReviewSummary = (filter: ReviewFilter) =>
     queryKey: ["list", "review", "summary", filter],
     queryFn: ({ signal }) => api.get("/reviews/summary", { query: filter, signal }),
     placeholderData: keepPreviousData,
-    meta: { minAgeMs: 2000 },
+    meta: { minAgeMs: 2000, dependsOn: ["order"] },
   });
 
 // useReviewValues returns an item's values other than the current one, latest first.

@@ -13,13 +13,13 @@ import { settingsGroups, settingsPagesFor } from "../ui/settingsPages";
 import { type MenuItem, menuFor } from "./menu";
 import classes from "./shell.module.css";
 
-// useOpenReviewCount returns the number of open review items.
-export const useOpenReviewCount = () =>
+// useOpenReviewCount returns the number of open review items, and optionally of the orders to approve.
+export const useOpenReviewCount = (withOrders = false) =>
   useQuery({
     queryKey: ["list", "review", "summary", {}],
     queryFn: ({ signal }) => api.get("/reviews/summary", { signal }),
-    select: (summary) => summary.total,
-    meta: { minAgeMs: 2000 },
+    select: (summary) => summary.total + (withOrders ? (summary.orders ?? 0) : 0),
+    meta: { minAgeMs: 2000, dependsOn: ["order"] },
   });
 
 const maxFavorites = 20; // the latest ones
@@ -29,7 +29,7 @@ export const Navigation = memo(function Navigation({ onNavigate }: { onNavigate:
   const path = useRouterState({ select: (s) => s.location.pathname });
   const { entities = [] } = useSchema().data ?? {};
   const { roles = [], privileges = [] } = useSession().data ?? {};
-  const { data: openReviews = 0 } = useOpenReviewCount();
+  const { data: openReviews = 0 } = useOpenReviewCount(true);
   const { data: favorites = [] } = useBookmarks("favorite");
   const [showMore, setShowMore] = useLocalStorage({
     key: "tradepost.more",
