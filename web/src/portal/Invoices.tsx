@@ -29,11 +29,7 @@ export function Invoices({ id }: { id?: string }) {
 
 // UnallocatedPayments lists the customer's payments that are not applied to an invoice yet.
 function UnallocatedPayments() {
-  const { data } = useRecords("payment", {
-    filter: "invoice==null&&historical!=true",
-    sort: "-payment_date",
-    limit: 1000,
-  });
+  const { data } = useRecords("payment", { filter: "invoice==null&&historical!=true", sort: "-payment_date" });
   if (!data?.items.length) return null;
   return (
     <Stack gap="xs" mt="lg">

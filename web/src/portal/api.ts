@@ -83,8 +83,24 @@ function useFetch<T>(key: string, request: () => Promise<T>): { data?: T; failur
 
 export type ListQuery = Options<Operations<"/portal/api/v1", "get">["/{entity}"]>["query"];
 
+const maxPageSize = 1000; // of one response
+
+// fetchRecords returns the first query.limit records, or all of them if there is no limit.
+async function fetchRecords(entity: string, query: ListQuery) {
+  const wanted = query?.limit ?? Infinity;
+  const fetchPage = (missing: number, cursor?: string) =>
+    api.get("/{entity}", { path: { entity }, query: { ...query, cursor, limit: Math.min(missing, maxPageSize) } });
+  const list = await fetchPage(wanted);
+  while (list.next && list.items.length < wanted) {
+    const rest = await fetchPage(wanted - list.items.length, list.next);
+    list.items.push(...rest.items);
+    list.next = rest.next;
+  }
+  return list;
+}
+
 export const useRecords = (entity: string, query: ListQuery) =>
-  useFetch(JSON.stringify([entity, query]), () => api.get("/{entity}", { path: { entity }, query }));
+  useFetch(JSON.stringify([entity, query]), () => fetchRecords(entity, query));
 
 export const useRecord = (entity: string, id: string) =>
   useFetch(`${entity}/${id}`, () => api.get("/{entity}/{id}", { path: { entity, id } }));

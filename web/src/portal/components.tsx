@@ -7,7 +7,6 @@ import { linkProps } from "./navigation";
 
 // pageSize is the number of records that "Show more" adds.
 const pageSize = 30;
-const maxRows = 1000;
 
 // FailureAlert shows the error of a request, if there is one.
 export const FailureAlert = ({ failure }: { failure?: PortalError }) =>
@@ -46,8 +45,8 @@ export function RecordList({ entity, query, title, emptyText, basePath, row }: R
           );
         })}
       </div>
-      {data?.next && limit < maxRows && (
-        <Button variant="default" onClick={() => setLimit(Math.min(limit + pageSize, maxRows))}>
+      {data?.next && (
+        <Button variant="default" onClick={() => setLimit(limit + pageSize)}>
           {i18n.t("Show more")}
         </Button>
       )}
@@ -101,7 +100,7 @@ export function PropertyTable({ rows }: { rows: [label: string, value: string][]
 
 // LineItems shows the line items and totals of a document.
 export function LineItems({ entity, document }: { entity: string; document: Item }) {
-  const query = { filter: `${entity}=="${document.id}"`, sort: "line_number", limit: maxRows, expand: "product" };
+  const query = { filter: `${entity}=="${document.id}"`, sort: "line_number", expand: "product" };
   const { data } = useRecords(`${entity}_line`, query);
   if (!data) return null;
   const charges: [string, unknown][] = [
