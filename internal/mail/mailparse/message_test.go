@@ -85,6 +85,20 @@ func TestParse(t *testing.T) {
 	}
 }
 
+func TestParse_FileNameInAnyCharset(t *testing.T) {
+	for params, want := range map[string]string{
+		"filename*=iso-8859-1''m%FCde.txt":                       "müde.txt",
+		"filename*0*=ISO-8859-2'sk'%E8aj; filename*1*=n%EDk.txt": "čajník.txt",
+		"filename*=utf-8''m%C3%BCde.txt":                         "müde.txt",
+		"filename*=''plain.txt":                                  "plain.txt",
+	} {
+		m := Parse([]byte("Content-Type: text/plain\nContent-Disposition: attachment; " + params + "\n\nHello"))
+		if len(m.Attachments) != 1 || m.Attachments[0].Name != want || m.Problem != "" {
+			t.Errorf("%s: got %+v and the problem %q, want %q", params, m.Attachments, m.Problem, want)
+		}
+	}
+}
+
 var damaged = []struct {
 	raw, text string
 	problem   bool

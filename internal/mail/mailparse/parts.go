@@ -3,6 +3,7 @@ package mailparse
 import (
 	"bytes"
 	"errors"
+	"regexp"
 	"strings"
 
 	"github.com/jhillyerd/enmime/v2"
@@ -112,7 +113,7 @@ func (s *splitter) parseType(value string) (string, map[string]string, []string,
 	if value == "" {
 		return "", nil, nil, nil
 	}
-	name, params, invalid, err := mediatype.Parse(s.limit(repairUTF8(value), 4096, "a MIME header"))
+	name, params, invalid, err := parseMediaType(s.limit(repairUTF8(value), 4096, "a MIME header"))
 	if err != nil {
 		s.report("invalid MIME header: " + err.Error())
 		return keyword(value), nil, nil, nil
@@ -121,4 +122,23 @@ func (s *splitter) parseType(value string) (string, map[string]string, []string,
 		delete(params, "boundary")
 	}
 	return name, params, invalid, nil
+}
+
+// extendedParameter matches a parameter up to the end of its charset, as in "filename*0*=iso-8859-1'" (RFC 2231).
+var extendedParameter = regexp.MustCompile(`(([\w-]+)\*(?:0\*)?\s*=\s*"?)([\w.:-]*)'`)
+
+// parseMediaType is like [mediatype.Parse], which drops a parameter unless its charset is UTF-8 or ASCII. It does not
+// check the bytes, so each parameter is relabeled as UTF-8, and decoded afterward.
+func parseMediaType(value string) (name string, params map[string]string, invalid []string, err error) {
+	name, params, invalid, err = mediatype.Parse(extendedParameter.ReplaceAllString(value, "${1}utf-8'"))
+	charsets := map[string]string{}
+	for _, match := range extendedParameter.FindAllStringSubmatch(value, -1) {
+		charsets[strings.ToLower(match[2])] = match[3]
+	}
+	for key, charset := range charsets {
+		if text := params[key]; text != "" { // a wrong charset in a name does not make the message incomplete
+			params[key] = new(Message).decodeCharset([]byte(text), charset)
+		}
+	}
+	return name, params, invalid, err
 }
