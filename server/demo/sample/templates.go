@@ -29,7 +29,7 @@ var templateTexts = []struct {
 		[2]string{"Notre nouveau catalogue", "Vous trouverez ci-joint le nouveau catalogue de {{ letterhead.name }}. " +
 			"Je vous enverrai volontiers des échantillons ou un devis."}},
 	{"es", "Hola, {{ recipient.first_name | buenos días }}:", "Atentamente,",
-		[2]string{"Presupuesto {{ number }}", "Gracias por su interés. " +
+		[2]string{"Cotización {{ number }}", "Gracias por su interés. " +
 			"Le adjunto nuestra cotización {{ number }} por <strong>{{ total }}</strong>. " +
 			"Quedo a su disposición para cualquier consulta."},
 		[2]string{"Factura {{ number }}", "Le adjunto la factura {{ number }} por <strong>{{ total }}</strong>. Vencimiento: {{ due_date | a la recepción }}."},
