@@ -236,16 +236,10 @@ const omission = "…"
 // subjectTag matches what mail programs add to a subject, such as "Re:" and "[CS-1]".
 var subjectTag = regexp.MustCompile(`\[[^\]]*\]|^(\pL{1,4}[ \x{a0}]?: *)+`)
 
-// maxSubjectSearch limits the search for an erased subject, whose cost is cubic. It covers each one that starts in the part
-// of a subject that is stored.
-const maxSubjectSearch = 2 * maxSubject
-
 // maskSubject returns "" if the subject has nothing but erased words.
 func (e erasure) maskSubject(subject string) string {
 	for _, person := range e.people {
-		if head := channel.Clip(subject, maxSubjectSearch); person.Subject != "" {
-			subject = person.ReplaceSubject(head, omission) + subject[len(head):]
-		}
+		subject = person.ReplaceSubject(subject, omission)
 	}
 	subject = e.mask(subject, omission)
 	isWord := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }

@@ -3,6 +3,7 @@ package mention
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"hash"
 	"slices"
 	"strings"
 )
@@ -18,6 +19,8 @@ type Fingerprints struct {
 const (
 	maxFingerprints = 100
 	maxNameWords    = 6
+	// maxSubjectWords covers each subject that starts in the first 255 bytes of a text, which is what an email stores.
+	maxSubjectWords = 256
 )
 
 // NewFingerprints returns the fingerprints of a subject, which may be empty, and of the certain names, email addresses
@@ -40,9 +43,16 @@ func NewFingerprints(key string, ids []Identifier, subject string) Fingerprints 
 }
 
 func (f Fingerprints) hash(text string) string {
-	sum := sha256.Sum256([]byte(f.Key + "\x00" + text))
-	return hex.EncodeToString(sum[:6])
+	return fingerprintOf(f.newHash(text))
 }
+
+func (f Fingerprints) newHash(text string) hash.Hash {
+	h := sha256.New()
+	h.Write([]byte(f.Key + "\x00" + text))
+	return h
+}
+
+func fingerprintOf(h hash.Hash) string { return hex.EncodeToString(h.Sum(nil)[:6]) }
 
 func (f Fingerprints) has(text string) bool { return slices.Contains(f.Identifiers, f.hash(text)) }
 
@@ -74,18 +84,25 @@ func (f Fingerprints) Replace(s, placeholder string) string {
 	return Replace(s, d.matches(longest(hits)), placeholder)
 }
 
-// ReplaceSubject replaces the subject where it starts s, or follows a prefix such as "Re:" or "[CS-1]".
+// ReplaceSubject replaces the subject where it starts s, or follows a prefix such as "Re:" or "[CS-1]". It searches the first
+// 256 words, with one hash for each possible start and end.
 func (f Fingerprints) ReplaceSubject(s, placeholder string) string {
+	if f.Subject == "" {
+		return s
+	}
 	words := splitWords(s)
+	words = words[:min(len(words), maxSubjectWords)]
 	for i, first := range words {
 		if i > 0 && !strings.ContainsAny(s[words[i-1].end:first.start], ":]") {
 			continue
 		}
-		var text string
+		h := f.newHash("")
 		for _, w := range words[i:] {
-			if text += " " + w.folded; f.hash(text[1:]) == f.Subject {
+			h.Write([]byte(w.folded))
+			if fingerprintOf(h) == f.Subject {
 				return s[:first.start] + placeholder + s[w.end:]
 			}
+			h.Write([]byte(" "))
 		}
 	}
 	return s
