@@ -1,6 +1,7 @@
 package email
 
 import (
+	"cmp"
 	netmail "net/mail"
 	"regexp"
 	"slices"
@@ -21,96 +22,94 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/mail/quoting"
 )
 
+// A loss says how much erasures have removed from the emails of a conversation.
+type loss int
+
+const (
+	lostNothing   loss = iota
+	lostAddresses      // of recipients; the texts are whole
+	lostWords          // which fingerprints may not recognize, so only quotes of what is still stored are safe
+	lostEmail          // or the case
+)
+
 // An erasure is what was erased from the conversation of a message.
 type erasure struct {
-	found bool
-	whole bool // an email or the case was erased, rather than only cleaned
-	// hasGaps reports that a cleaned email may have lost words which people does not recognize. Only quotes of what is
-	// still stored, which sources has, are then safe.
-	hasGaps bool
-	sources []string
+	loss loss
 	// people is empty after a retention rule, which erases records without a search. It leaves out the message's author,
 	// who may write again.
 	people []mention.Fingerprints
+	stored []string // for lostWords, the remaining texts of the emails that the message refers to
 }
 
-// maxFingerprints limits the work for one message. The latest references are used.
-const maxFingerprints = 16
+// Limits on the work for one message. The latest references are used.
+const (
+	maxFingerprints = 16
+	maxStoredTexts  = 16
+)
 
 // erasureOf returns what was erased from the emails that m refers to.
-func (p *planner) erasureOf(m *incoming) (e erasure, _ error) {
-	var intact []string
+func (p *planner) erasureOf(m *incoming) (e erasure, err error) {
 	for _, id := range m.earlierIDs() {
-		people, err := privacy.ErasedFrom(p.all, id)
-		if err != nil {
+		people, peopleErr := privacy.ErasedFrom(p.all, id)
+		l, err := p.lossOf(id, len(people))
+		if err := cmp.Or(peopleErr, err); err != nil {
 			return e, err
 		}
-		sent, err := outgoing.ActivityNamedBy(p.all, id)
-		if err != nil {
-			return e, err
-		}
-		if sent != nil && sent.Erased() {
-			e.found, e.whole = true, true
-		}
-		if people == nil {
-			intact = append(intact, id)
-		} else if err := p.addChanged(&e, id, len(people)); err != nil {
-			return e, err
-		}
-		for _, person := range people {
-			switch {
-			case person.HasEmail(m.author()):
-			case len(e.people) < maxFingerprints:
-				e.people = append(e.people, person)
-			default:
-				e.hasGaps = true
-			}
-		}
+		people = slices.DeleteFunc(people, func(person mention.Fingerprints) bool { return person.HasEmail(m.author()) })
+		e.loss, e.people = max(e.loss, l), append(e.people, people...)
 	}
-	if e.whole || !e.hasGaps {
-		return e, nil
+	if len(e.people) > maxFingerprints {
+		e.loss, e.people = max(e.loss, lostWords), e.people[:maxFingerprints]
 	}
-	for _, id := range intact[:min(len(intact), maxSources)] {
-		emails, err := p.emailsWithID(id)
-		if err != nil {
-			return e, err
-		} else if len(emails) > 0 {
-			e.addSource(p.all.Row(emails[0]))
-		}
+	if e.loss == lostWords {
+		e.stored, err = p.storedTexts(m.earlierIDs())
 	}
-	return e, nil
+	return e, err
 }
 
-// maxSources limits the cleaned emails, and the intact ones, with which a quote is compared. The latest are used.
-const maxSources = 8
-
-func (e *erasure) addSource(email crm.Row) {
-	e.sources = append(e.sources, email.Text(field.Subject)+"\n"+email.Text(field.Body))
-}
-
-// addChanged adds what is left of the emails with a Message-ID, which erasures have changed n times.
-func (p *planner) addChanged(e *erasure, id string, n int) error {
+// lossOf returns the loss of the emails with a Message-ID, which erasures of people have changed n times.
+func (p *planner) lossOf(id string, n int) (loss, error) {
+	switch sent, err := outgoing.ActivityNamedBy(p.all, id); {
+	case sent != nil && sent.Erased():
+		return lostEmail, err
+	case n == 0 || err != nil:
+		return lostNothing, err
+	}
 	emails, err := p.emailsWithID(id)
-	if err != nil {
-		return err
-	}
-	cleaned := 0
+	l, cleaned := lostAddresses, 0
 	for _, r := range emails {
 		email := p.all.Row(r)
 		lost := func(name string) bool { return r.CleanedRev(email.Entity.Field(name).ID) != 0 }
 		if gone, err := p.isErased(r); err != nil {
-			return err
+			return l, err
 		} else if gone || !slices.ContainsFunc(personalFields, lost) { // anyone can repeat the ID of an erased email
 			continue
 		}
-		cleaned++
-		e.hasGaps = e.hasGaps || lost(field.Subject) || lost(field.Body) || lost(field.HTML) || !email.Has(field.Body)
-		if len(e.sources) < maxSources {
-			e.addSource(email)
+		if cleaned++; lost(field.Subject) || lost(field.Body) || lost(field.HTML) || !email.Has(field.Body) {
+			l = lostWords
 		}
 	}
-	e.found, e.whole, e.hasGaps = true, e.whole || cleaned == 0, e.hasGaps || cleaned < n
-	return nil
+	switch {
+	case cleaned == 0:
+		l = lostEmail
+	case cleaned < n: // another copy may have lost more
+		l = lostWords
+	}
+	return l, err
+}
+
+// storedTexts returns the subject and the text of the emails with the Message-IDs.
+func (p *planner) storedTexts(ids []string) (texts []string, _ error) {
+	for _, id := range ids[:min(len(ids), maxStoredTexts)] {
+		emails, err := p.emailsWithID(id)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range emails[:min(len(emails), maxStoredTexts-len(texts))] {
+			texts = append(texts, p.all.Row(r).Text(field.Subject)+"\n"+p.all.Row(r).Text(field.Body))
+		}
+	}
+	return texts, nil
 }
 
 // personalFields are the fields of an email in which it can mention a person.
@@ -125,55 +124,14 @@ func (p *planner) isErased(r *crm.Record) (bool, error) {
 	return c != nil && c.Erased(), err
 }
 
-// findContinuation returns the latest email with which the conversation of m has gone on in a live case after an erasure,
-// or nil. Without it, each answer to an erased email would open a case.
-func (p *planner) findContinuation(m *incoming, found match) (latest *crm.Record, _ error) {
-	if p.box.Kind != api.MailboxSupport {
-		return nil, nil
-	}
-	type key struct {
-		field string
-		value crm.Value
-	}
-	keys := []key{{field.Thread, crm.TextValue(m.thread(found.party))}, {field.Thread, p.all.Row(found.parent).Value(field.Thread)}}
-	if customer := found.customers.Only(crm.Value{}); customer != nil && !customer.Root.IsZero() {
-		keys = append(keys, key{field.Account, crm.LinkValue(customer.Root)})
-	}
-	isCited := func(id string) bool { return slices.Contains(m.References, id) }
-	for _, k := range keys {
-		for r, err := range activitiesWith(p.all, k.field, k.value) {
-			if err != nil {
-				return nil, err
-			}
-			email := p.all.Row(r)
-			isEarlier := latest != nil && crm.Compare(email.Value(field.At), p.all.Row(latest).Value(field.At)) < 0
-			if isEarlier || r.ID == m.activity || !slices.ContainsFunc(strings.Fields(email.Text(field.References)), isCited) {
-				continue
-			}
-			c, err := p.all.Record(catalog.Case, email.Link(field.Case))
-			if err != nil {
-				return nil, err
-			} else if c == nil || c.Deleted || c.Erased() {
-				continue
-			}
-			if ok, err := p.mayAnswer(r, found); err != nil {
-				return nil, err
-			} else if ok {
-				latest = r
-			}
-		}
-	}
-	return latest, nil
-}
-
 const noteQuote = "It answers an erased email, so what it quotes is only on the mail server."
 
 // mayBeIn reports whether the content of m may repeat what was erased.
 func (e erasure) mayBeIn(m *incoming) bool {
-	quotesGap := func(text string) bool { return !quoting.AllFrom(quoting.Remove(text, e.isNamedIn).Quoted, e.sources) }
-	return e.whole || m.Forwarded() != nil || slices.ContainsFunc(m.Attachments, mayBeCopy) ||
+	quotesGap := func(text string) bool { return !quoting.AllFrom(quoting.Remove(text, e.isNamedIn).Quoted, e.stored) }
+	return e.loss == lostEmail || m.Forwarded() != nil || slices.ContainsFunc(m.Attachments, mayBeCopy) ||
 		e.isNamedIn(m.Text) || e.isNamedIn(m.HTML) ||
-		e.hasGaps && (quotesGap(m.Text) || quotesGap(mailhtml.ToText(m.HTML)))
+		e.loss == lostWords && (quotesGap(m.Text) || quotesGap(mailhtml.ToText(m.HTML)))
 }
 
 func (e erasure) isNamedIn(text string) bool { return e.mask(text, "") != text }

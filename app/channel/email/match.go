@@ -80,17 +80,58 @@ func (p *planner) findConversation(m *incoming, found *match) (*crm.Record, erro
 		if gone, err := p.isErased(about); err != nil {
 			return nil, err
 		} else if gone {
-			found.erasure.found, found.erasure.whole = true, true
+			found.erasure.loss = lostEmail
 		} else if about != nil {
 			return about, nil
 		}
 	}
-	if !found.erasure.found {
+	if found.erasure.loss == lostNothing {
 		return nil, nil
 	}
 	next, err := p.findContinuation(m, *found)
 	found.parent = cmp.Or(next, found.parent)
 	return next, err
+}
+
+// findContinuation returns the latest email with which the conversation of m has gone on in a live case after an erasure,
+// or nil. Without it, each answer to an erased email would open a case.
+func (p *planner) findContinuation(m *incoming, found match) (latest *crm.Record, _ error) {
+	if p.box.Kind != api.MailboxSupport {
+		return nil, nil
+	}
+	type key struct {
+		field string
+		value crm.Value
+	}
+	keys := []key{{field.Thread, crm.TextValue(m.thread(found.party))}, {field.Thread, p.all.Row(found.parent).Value(field.Thread)}}
+	if customer := found.customers.Only(crm.Value{}); customer != nil && !customer.Root.IsZero() {
+		keys = append(keys, key{field.Account, crm.LinkValue(customer.Root)})
+	}
+	isCited := func(id string) bool { return slices.Contains(m.References, id) }
+	for _, k := range keys {
+		for r, err := range activitiesWith(p.all, k.field, k.value) {
+			if err != nil {
+				return nil, err
+			}
+			email := p.all.Row(r)
+			isEarlier := latest != nil && crm.Compare(email.Value(field.At), p.all.Row(latest).Value(field.At)) < 0
+			if isEarlier || r.ID == m.activity || !slices.ContainsFunc(strings.Fields(email.Text(field.References)), isCited) {
+				continue
+			}
+			c, err := p.all.Record(catalog.Case, email.Link(field.Case))
+			if err != nil {
+				return nil, err
+			} else if c == nil || c.Deleted || c.Erased() {
+				continue
+			}
+			if ok, err := p.mayAnswer(r, found); err != nil {
+				return nil, err
+			} else if ok {
+				latest = r
+			}
+		}
+	}
+	return latest, nil
 }
 
 // attribute corrects the contact that a message inherits from its conversation, if someone else wrote it.

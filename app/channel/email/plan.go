@@ -145,7 +145,7 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 		return nil, err
 	}
 	switch {
-	case !found.erasure.found:
+	case found.erasure.loss == lostNothing:
 	case m.Bounce == nil:
 		cut := found.erasure.removeFrom(out.message, p.box)
 		out.message.needsComparing = cut && !entry.accepted() && (existing == nil || entry.Record != nil)
