@@ -233,11 +233,15 @@ func TestEmail_AnswerToAnErasedEmailKeepsOnlyItsOwnWords(t *testing.T) {
 	}
 	e.WantColumn(t, "case", `status != "closed"`, "description", "Text", "Top", "No quote")
 	e.one("held_email", `reason == "incomplete" && subject == "Unmarked"`)
+	if cut := e.one("activity", `subject == "Unmarked"`); !strings.Contains(cut.Text("delivery_note"), "may be missing") {
+		t.Errorf("got %s, want a warning of missing answers", cut.Fields)
+	}
 }
 
 func TestEmail_AnswerToAnErasedMentionKeepsHarmlessQuotes(t *testing.T) {
 	e := newEmailTest(t, "")
 	const eva, quote = "eva@acme.test", "Yes\n\nOn 2 Jan 2027, Eva wrote:\n> "
+	const outlook = "See below\n\nFrom: Eva\nSent: Monday\nSubject: Copied\nCc: "
 	e.Patch(t, "contact", e.contact, api.Fields{"first_name": "Rui"})
 	e.Create(t, "contact", api.Fields{"last_name": "Lima", "email": eva, "account": e.account})
 	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
@@ -251,14 +255,17 @@ func TestEmail_AnswerToAnErasedMentionKeepsHarmlessQuotes(t *testing.T) {
 		{"named", quote + "Please pay. Ask Rui Costa.", "Yes"},
 		{"named", quote + "Ask Rui", "Yes"},
 		{"named", "Rui Costa needs\n> 100 units", "(erased) needs"},
+		{"copied", outlook + "Rui Costa\n\nWhich one? The red one", outlook + "(erased)\n\nWhich one? The red one"},
+		{"copied", "Yes\n\nRui Costa wrote:\n> My asthma", "Yes"},
 	} {
 		id := fmt.Sprintf("%d@acme.test", i)
 		e.appendAt("INBOX", time.Time{}, "From: "+eva, "Cc: rui@acme.test", "Message-ID: <"+id+">", "References: <"+m.cites+"@acme.test>",
 			fmt.Sprint("Subject: Reply ", i), "Content-Type: multipart/alternative; boundary=b", "", "--b", "", m.text,
 			"--b", "Content-Type: text/html", "", "<p><b>Yes</b></p>", "--b--")
 		got := e.one("activity", fmt.Sprintf("message_id == %q", id))
-		if hasHTML := got.Text("html") != ""; got.Text("body") != m.want || hasHTML != (m.want == m.text) || got.Text("copies") != "" {
-			t.Errorf("got %s, want the text %q, no Cc, and HTML only if the text is whole", got.Fields, m.want)
+		lastLine := m.text[strings.LastIndex(m.text, "\n"):]
+		if hasHTML := got.Text("html") != ""; got.Text("body") != m.want || hasHTML != strings.Contains(m.want, lastLine) || got.Text("copies") != "" {
+			t.Errorf("got %s, want the text %q, no Cc, and HTML only if the quote is kept", got.Fields, m.want)
 		}
 	}
 	e.one("held_email", `subject == "Reply 4"`)

@@ -124,29 +124,40 @@ func (p *planner) isErased(r *crm.Record) (bool, error) {
 	return c != nil && c.Erased(), err
 }
 
-const noteQuote = "It answers an erased email, so what it quotes is only on the mail server."
+// The notes of an email that has lost its quotes.
+const (
+	noteQuote   = "It answers an erased email, so what it quotes is only on the mail server."
+	noteOwnText = "Answers inside or below the quote may be missing too. Read the original there before you reply."
+)
 
-// mayBeIn reports whether the content of m may repeat what was erased.
-func (e erasure) mayBeIn(m *incoming) bool {
-	quotesGap := func(text string) bool { return !quoting.AllFrom(quoting.Remove(text, e.isNamedIn).Quoted, e.stored) }
+// mayBeQuotedIn reports whether m may repeat erased content other than the people's names, addresses and numbers.
+func (e erasure) mayBeQuotedIn(m *incoming) bool {
+	quotesErased := func(text string) bool {
+		if e.loss == lostAddresses {
+			return quoting.Cites(text, e.isNamedIn)
+		}
+		return e.isNamedIn(text) || !quoting.AllFrom(quoting.Remove(text, e.isNamedIn).Quoted, e.stored)
+	}
 	return e.loss == lostEmail || m.Forwarded() != nil || slices.ContainsFunc(m.Attachments, mayBeCopy) ||
-		e.isNamedIn(m.Text) || e.isNamedIn(m.HTML) ||
-		e.loss == lostWords && (quotesGap(m.Text) || quotesGap(mailhtml.ToText(m.HTML)))
+		quotesErased(m.Text) || quotesErased(mailhtml.ToText(m.HTML))
 }
 
 func (e erasure) isNamedIn(text string) bool { return e.mask(text, "") != text }
 
-// removeFrom removes the erased people from m. If its content may repeat what was erased, it keeps only what the author
-// wrote. It does not change what m shares with its copies. cut reports that it has removed parts which may be the author's.
-func (e erasure) removeFrom(m *incoming, box *mailbox) (cut bool) {
+// removeFrom removes the erased people from m. If it may quote what was erased, it keeps only what the author wrote. It
+// does not change what m shares with its copies.
+func (e erasure) removeFrom(m *incoming, box *mailbox) {
 	reduced := *m.Message
-	if m.lostQuote = e.mayBeIn(m); m.lostQuote {
+	if m.lostQuote = e.mayBeQuotedIn(m); m.lostQuote {
 		text := quoting.Remove(m.Text, e.isNamedIn)
-		reduced.Text, reduced.HTML, reduced.Images, reduced.Attachments = e.mask(text.Own, crm.ErasedText), "", nil, nil
+		reduced.Text, reduced.HTML, reduced.Images, reduced.Attachments = text.Own, "", nil, nil
 		if m.Forwarded() == nil { // a forward has the files of its original
 			reduced.Attachments = slices.DeleteFunc(slices.Clone(m.Attachments), mayBeCopy)
 		}
-		cut = text.Cut || len(m.Images) > 0 || len(reduced.Attachments) < len(m.Attachments)
+		m.isCut = text.Cut || len(m.Images) > 0 || len(reduced.Attachments) < len(m.Attachments)
+	}
+	if reduced.Text = e.mask(reduced.Text, crm.ErasedText); e.isNamedIn(reduced.HTML) {
+		reduced.HTML = ""
 	}
 	reduced.Attachments, reduced.Images = e.maskNames(reduced.Attachments), e.maskNames(reduced.Images)
 	reduced.To, reduced.Cc = slices.DeleteFunc(slices.Clone(m.To), e.has), slices.DeleteFunc(slices.Clone(m.Cc), e.has)
@@ -157,7 +168,6 @@ func (e erasure) removeFrom(m *incoming, box *mailbox) (cut bool) {
 		reduced.Subject = openingOf(reduced.Text)
 	}
 	m.Message = &reduced
-	return cut
 }
 
 func (e erasure) maskNames(files []mail.Attachment) []mail.Attachment {

@@ -49,8 +49,10 @@ type incoming struct {
 	fallback  fallback
 	rejected  error // the cause of the fallback
 
-	citesLink, lostTokens     bool // see redact
-	lostQuote, needsComparing bool // see erasure.removeFrom
+	citesLink, lostTokens bool // see redact
+	lostQuote             bool // see erasure.removeFrom
+	isCut                 bool // what it lost may be the author's own
+	needsComparing        bool // it is cut, and no user has accepted that
 }
 
 // A folder is a folder under one UIDVALIDITY.
@@ -216,6 +218,9 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 	}
 	if m.lostQuote {
 		notes = append(notes, noteQuote)
+	}
+	if m.isCut {
+		notes = append(notes, noteOwnText)
 	}
 	if m.needsComparing {
 		const reason = "it answers an erased email and may lack some of its own text or files; check the message on the mail server"

@@ -147,8 +147,8 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	switch {
 	case found.erasure.loss == lostNothing:
 	case m.Bounce == nil:
-		cut := found.erasure.removeFrom(out.message, p.box)
-		out.message.needsComparing = cut && !entry.accepted() && (existing == nil || entry.Record != nil)
+		found.erasure.removeFrom(out.message, p.box)
+		out.message.needsComparing = out.message.isCut && !entry.accepted() && (existing == nil || entry.Record != nil)
 	case existing == nil && (found.about == nil || found.erasure.isReportedBy(m.Bounce)): // nobody wrote it
 		out.hold(catalog.HeldDeleted, nil)
 	}

@@ -67,13 +67,34 @@ func Remove(text string, namesAuthor func(string) bool) (r Removal) {
 	return r
 }
 
+// Cites reports whether text attributes a quote, at any depth, to someone whom namesAuthor recognizes.
+func Cites(text string, namesAuthor func(string) bool) bool {
+	lines := strings.Split(text, "\n")
+	for i := range lines {
+		lines[i] = strings.TrimLeft(lines[i], "> \t")
+		if label, _ := cutHeader(lines[i]); headerKinds[label] == "from" && namesAuthor(lines[i]) {
+			return true
+		}
+		endsAttribution := !isBlank(lines[i]) && withAttribution(lines, i+1) <= i
+		if endsAttribution && namesAuthor(strings.Join(lines[max(0, i-2):i+1], " ")) { // it may be wrapped
+			return true
+		}
+	}
+	return false
+}
+
+// cutHeader returns the lowercase label and the value of a line of a header block.
+func cutHeader(line string) (label, value string) {
+	label, value, _ = strings.Cut(line, ":")
+	return strings.ToLower(strings.Trim(label, "* \u00a0")), value
+}
+
 func isMarked(line string) bool { return isQuoted(strings.TrimLeft(line, " \t")) }
 
 // withoutHeaders returns a copy of lines in which the header block at the start is reduced to its subject.
 func withoutHeaders(lines []string) []string {
 	for i, line := range lines {
-		label, value, _ := strings.Cut(line, ":")
-		label = strings.ToLower(strings.Trim(label, "* \u00a0"))
+		label, value := cutHeader(line)
 		switch kind := headerKinds[label]; {
 		case kind == "subject":
 			return slices.Concat([]string{value}, lines[i+1:])

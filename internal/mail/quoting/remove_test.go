@@ -52,3 +52,16 @@ func TestAllFrom(t *testing.T) {
 		}
 	}
 }
+
+func TestCites(t *testing.T) {
+	for text, want := range map[string]bool{
+		"Ask Ann Lee": false,
+		"Yes\n\nFrom: Bo Roy\nSent: Monday\nCc: Ann Lee\n\nText":           false,
+		"Yes\n\nDe : Ann Lee\nEnvoyé : lundi\n\nText":                      true,
+		"Bo wrote:\n> Yes\n>\n> On 2 Jan 2027, Ann Lee\n> wrote:\n>> Text": true,
+	} {
+		if got := quoting.Cites(text, func(line string) bool { return strings.Contains(line, "Ann Lee") }); got != want {
+			t.Errorf("%q: got %t, want %t", text, got, want)
+		}
+	}
+}
