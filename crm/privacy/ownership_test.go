@@ -225,3 +225,28 @@ func TestErase_ClosesASharedCaseAndRemovesQuotes(t *testing.T) {
 		t.Errorf("her words remain in %v", got)
 	}
 }
+
+func TestErase_RemovesAQuoteWhoseOriginalIsGone(t *testing.T) {
+	tm := newCompany(t)
+	headers := func(from, subject string) string {
+		return "Please check.\n\n> De: " + from + "\n> Date: 2 mars 2026 12:00 CET\n> Objet: " + subject + "\n> À: help@example.com\n>\n> "
+	}
+	bodies := map[string]string{
+		"hers":  headers("ann@acme.example", "Asthma attack") + "My asthma gets worse.",
+		"other": headers("joann@acme.example", "Cooler") + "It is dead. Ask Ann Torvik.",
+	}
+	for name, body := range bodies {
+		tm.create("activity/" + name + at + "kind=email direction=out recipients=rma@maker.example delivery=draft subject=Fwd:~" + name)
+		var op crm.Op // create cannot write line breaks
+		tm.read("activity/"+name, func(_ privacy.Records, e *crm.Entity, r *crm.Record) {
+			cells := []crm.Input{{Field: e.Field("body").ID, Value: crm.TextValue(body)}}
+			op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: r.ID, BaseVersion: r.VersionAt(1), Cells: cells}
+		})
+		tm.commit(crm.Request{Actor: "ana", Intent: "test", Ops: []crm.Op{op}})
+	}
+	tm.erase("ann@acme.example")
+	tm.want(map[string]string{
+		"activity/hers.body":  headers("(erased)", "(erased)") + "(erased)",
+		"activity/other.body": headers("joann@acme.example", "Cooler") + "It is dead. Ask (erased).",
+	})
+}

@@ -3,6 +3,7 @@ package privacy
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
@@ -35,6 +36,11 @@ func (s *search) addQuotes() error {
 		}
 		conversations = append(conversations, rows...)
 	}
+	for _, found := range s.mentions {
+		if text, subject := s.originalIn(found.Row); text != "" {
+			texts, subjects = append(texts, text), append(subjects, subject)
+		}
+	}
 	quotes, searched := mention.NewQuotes(s.person.Matcher, texts, subjects), map[crm.RecordRef]bool{}
 	examine := func(r crm.Row, inConversation bool) {
 		ref := r.Record.Ref()
@@ -53,6 +59,32 @@ func (s *search) addQuotes() error {
 		examine(found.Row, false)
 	}
 	return nil
+}
+
+// originalHeaders matches the headers that Tradepost puts above the email that a user forwards or quotes, in any language:
+// the sender, the time, and then the subject and the recipients. It captures the sender and the value of the third.
+var originalHeaders = regexp.MustCompile(
+	`(?m)^[^:\n]{1,30}: (\S+@\S+)\n[^:\n]{1,30}: .* \d\d:\d\d \S+\n(?:[^:\n]{1,30}: (.*)\n)?(?:[^:\n]{1,30}: .*\n)*`)
+
+// originalIn returns the text of the person's email that a user has forwarded or quoted in r, and its subject if the person
+// chose it. The email itself may have been erased before an offline branch sent r. Its text runs to the end of r.
+func (s *search) originalIn(r crm.Row) (text, subject string) {
+	if r.Entity.Name != "activity" || !r.Has(field.Delivery) {
+		return "", ""
+	}
+	body := r.Text(field.Body)
+	headers := originalHeaders.FindStringSubmatch(body)
+	if headers == nil {
+		return "", ""
+	}
+	if m, ok := s.person.Matcher.Value(crm.EmailValue(headers[1])); !ok || m.Doubt != "" {
+		return "", ""
+	}
+	if third := headers[2]; !replyPrefix.MatchString(third) && !strings.Contains(third, "@") {
+		subject = third
+	}
+	_, text, _ = strings.Cut(body, headers[0])
+	return text, subject
 }
 
 // startsConversation reports whether the person chose the subject of r, one of their own records.
