@@ -244,6 +244,20 @@ func TestImport_MigrationStartsNothing(t *testing.T) {
 	servertest.AwaitRuns(t, w.Client, "activity", importedRecord(t, w.Node, "activity", "Timed").ID.String(), "created waiting wait", "due waiting wait")
 }
 
+func TestImport_EditedExportIsAnOrdinaryImport(t *testing.T) {
+	w := servertest.NewStandalone(t)
+	user, sales := w.AddUser(t, "sales", "hq")
+	id := w.Create(t, "lead", api.Fields{"last_name": "Lund"})
+	exportedAt := w.Record(t, "lead", id).Stamp.HLC.Time().UTC().Format(time.RFC3339Nano)
+	file := fmt.Sprintf("id,last_name,owner,updated_at\n%s,Lund,%s,%s\n,Berg,%[2]s,\n", id, user, exportedAt)
+	wantImport(t, w.Node, api.ImportSpec{Entity: "lead"}, file, api.JobCounts{Created: 1, Updated: 1})
+	var out api.Items[api.Notification]
+	must(t, sales.Do(t.Context(), "GET", "/api/v1/notifications", nil, &out))
+	if len(out.Items) != 2 {
+		t.Errorf("got %+v, want the assignments of both leads", out.Items)
+	}
+}
+
 func TestImport_MigrationNeedsApprovalWithoutFullAccess(t *testing.T) {
 	w := servertest.NewStandalone(t)
 	w.Create(t, "user", api.Fields{"name": "Max", "email": "max@example.com", "roles": []string{"manager"}, "site": "hq"})

@@ -338,7 +338,7 @@ func (r *runner) planUnchanged(it *item) *step {
 
 func (r *runner) updateStep(it *item, changes []change) *step {
 	d, existing := it.draft, it.existing
-	if r.migrates {
+	if r.copiesSource(it) {
 		changes = slices.Insert(changes, 0, d.sourceTimeChange(existing, changes))
 	}
 	edit := Edit{r.mapping.entity.ID, existing.ID, toEditChanges(changes)}

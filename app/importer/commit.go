@@ -133,6 +133,9 @@ func (r *runner) groupSteps(steps []*step) (out [][]*step) {
 	for len(steps) > 0 {
 		n, size, end := 0, 0, 0
 		for n < len(steps) && n < 3*mutationRows && size < mutationBytes {
+			if r.copiesSource(steps[n].item) != r.copiesSource(steps[0].item) { // they need different intents
+				break
+			}
 			size += steps[n].size()
 			for _, nt := range steps[n].targets {
 				if !counted[nt] {
@@ -231,7 +234,7 @@ func (r *runner) request(targets []*newTarget, steps []*step) crm.Request {
 	req := crm.Request{Actor: r.Actor, Intent: r.mapping.entity.Name + crm.IntentImportSuffix, Ops: make([]crm.Op, 0, len(targets)+len(steps))}
 	if r.mapping.preset != nil {
 		req.Intent = crm.MigrationIntent(r.mapping.entity.Name)
-	} else if r.migrates {
+	} else if r.migrates && (len(steps) == 0 || r.copiesSource(steps[0].item)) {
 		req.Intent = crm.VersionedIntent(r.mapping.entity.Name)
 	}
 	for _, nt := range targets {

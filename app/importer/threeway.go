@@ -25,7 +25,13 @@ func (r *runner) loadHistory(rd *store.Reader, it *item) (err error) {
 	isLocal := func(c crm.Cell) bool {
 		return !crm.IsImportCell(c.Field) && !c.Stamp.Derived() && !rec.IsMigrated(c.Stamp)
 	}
-	if !r.migrates || it.draft.namesByID(rec) || logged == nil && !slices.ContainsFunc(rec.Cells, isLocal) {
+	if d := it.draft; r.migrates && d.namesByID(rec) {
+		if !d.sourceTime.IsNull() && rec.Stamp.HLC.Millis() > d.exportedAt() {
+			rec.history, err = rd.History(rec.Record)
+		}
+		return err
+	}
+	if !r.migrates || logged == nil && !slices.ContainsFunc(rec.Cells, isLocal) {
 		return nil
 	}
 	if rec.history, err = rd.History(rec.Record); err != nil || len(rec.history) == 0 || !rec.IsMigrated(rec.Stamp) {

@@ -62,6 +62,45 @@ func (p *Plan) isMigration() bool {
 	return m.preset != nil || m.hasTarget(f) || m.hasConstant(target{field: f})
 }
 
+// copiesSource reports whether the row is a copy of another system's record. A row of a Tradepost export is an ordinary
+// edit, and so is one that the user has added to it. Its modification time only protects later edits. it is nil for a
+// new link target.
+func (r *runner) copiesSource(it *item) bool {
+	if m := r.mapping; !r.migrates || m.preset != nil || it == nil {
+		return r.migrates
+	} else if it.existing == nil {
+		return !it.draft.sourceTime.IsNull() || m.key == nil || m.key.ID != crm.FieldIDField
+	}
+	return !it.draft.namesByID(it.existing)
+}
+
+// exportedAt returns the latest time, in Unix milliseconds, that the row's modification time can stand for.
+func (d *draft) exportedAt() int64 {
+	at := d.sourceTime.Int()
+	if d.isRounded {
+		return at + millisPerMinute - 1
+	} else if at%1000 == 0 { // the file may have lost the milliseconds
+		return at + 999
+	}
+	return at
+}
+
+// replacesLaterEdit reports whether a value in a Tradepost export would replace an edit that was made since. Users may
+// correct a file that they have imported, so their own edits give way to a value that the field has not had since.
+func (d *draft) replacesLaterEdit(actor string, rec *existingRecord, f *crm.Field, v crm.Value) bool {
+	for state, history := rec.Record, rec.history; ; state, history = state.BeforeLastChange(history[0]), history[1:] {
+		cell := state.Cell(f.ID)
+		switch {
+		case state != rec.Record && equalInFile(f, v, state.Value(f.ID)):
+			return true
+		case cell == nil || causeOf(state, cell).HLC.Millis() <= d.exportedAt():
+			return false
+		case causeOf(state, cell).Actor != actor || len(history) == 0:
+			return true
+		}
+	}
+}
+
 // namesByID reports whether the row has the record's ID, which means that it was exported from Tradepost.
 func (d *draft) namesByID(rec *existingRecord) bool { return d.key.String() == rec.ID.String() }
 
@@ -85,14 +124,7 @@ func (d *draft) reasonToKeep(actor string, rec *existingRecord, f *crm.Field, c 
 	keep := false
 	switch {
 	case d.namesByID(rec):
-		if d.isRounded {
-			at += millisPerMinute - 1
-		} else if at%1000 == 0 { // the file may have lost the milliseconds
-			at += 999
-		}
-		// The user may correct an export that they have already imported, and import it again.
-		isOwnImport := edit.Actor == actor && rec.IsMigrated(edit) && (rec.SourceTime().IsNull() || rec.SourceTime().Equal(d.sourceTime))
-		keep = !d.sourceTime.IsNull() && edit.HLC.Millis() > at && !isOwnImport
+		keep = !d.sourceTime.IsNull() && d.replacesLaterEdit(actor, rec, f, c.newValue)
 	case rec.CleanedRev(f.ID) != 0: // the row would bring back an erased person
 		keep = true
 	case edit.Derived() || rec.IsMigrated(edit) && !d.merged || isDefault(rec.Record, f, cell):
