@@ -543,3 +543,18 @@ func TestSupport_MergeComparesTheRequesterWithTheContact(t *testing.T) {
 	}
 	must(t, merge("roy@acme.test"))
 }
+
+func TestSupport_EmailToTwoMailboxesIsAcknowledgedOnce(t *testing.T) {
+	e := newEmailTest(t, "")
+	e.ApplyWorkflow(t, `{name: thanks, entity: case, trigger: {type: created},
+		steps: [{type: email, to: [contact], subject: Thanks, body: Thanks}]}`)
+	const billing = "billing@example.com"
+	raw := "From: rui@acme.test\r\nTo: " + heldBox + ", " + billing + "\r\nMessage-ID: <1@acme.test>\r\nSubject: Leak\r\n\r\nText"
+	for queue, address := range map[string]string{"Desk": heldBox, "Billing": billing} {
+		e.Create(t, "queue", api.Fields{"name": queue})
+		e.connect(e.Client, api.MailboxSettings{Address: address, Kind: "support", Queue: queue})
+		must(t, e.mail.Deliver(address, []byte(raw)))
+		servertest.AwaitRuns(t, e.Client, "case", e.one("case", fmt.Sprintf("queue.name == %q", queue)).ID, "thanks done email")
+	}
+	e.WantCount(t, "activity", `direction == "out"`, 1)
+}

@@ -3,10 +3,12 @@ package workflow
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/template"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -135,7 +137,7 @@ func (t emailText) render(s scope, readers ...audience) (out outgoing.Original, 
 func queueEmail(a *app.App, x *execution) (more bool, err error) {
 	queued := false
 	for _, r := range x.to {
-		id := effectID(x.run, x.step.path, crm.FoldCase(r.address))
+		id := effectID(causeOfEmail(x, r), x.step.path, crm.FoldCase(r.address))
 		switch existing, err := x.rd.Record(catalog.Activity, id); {
 		case err != nil:
 			return false, err
@@ -159,6 +161,27 @@ func queueEmail(a *app.App, x *execution) (more bool, err error) {
 		}
 	}
 	return false, noteUnchecked(x)
+}
+
+// causeOfEmail returns what the step's email to r is sent once for. That is the run, except for the acknowledgment of a
+// received email, which opens a case for each support mailbox that it is addressed to. The first is the parent of the others.
+func causeOfEmail(x *execution, r recipient) crm.RecordID {
+	c, created := x.rd.Row(x.record), x.record.Cell(crm.FieldCreatedAt)
+	if x.record.Entity != catalog.Case || created == nil || c.Text(field.CreatedBy) != access.MailActor {
+		return x.run
+	}
+	isWait := func(s api.WorkflowStepResult) bool { return s.Type == "wait" }
+	isAtOnce := x.program.Trigger.Type != "date" && x.state.Origin.Rev == created.Stamp.Rev && !slices.ContainsFunc(x.state.Log, isWait)
+	isRequester := strings.EqualFold(r.address, c.Text(field.RequesterEmail)) ||
+		r.record != nil && r.record.ID == cmp.Or(c.Link(field.Contact), c.Link(field.Lead))
+	if !isAtOnce || !isRequester {
+		return x.run
+	}
+	first := x.record.ID
+	if c.Has(field.ParentCase) && c.Cell(field.ParentCase).Stamp.Rev == created.Stamp.Rev {
+		first = c.Link(field.ParentCase)
+	}
+	return first.Derive("workflow " + x.program.Name)
 }
 
 // composeEmail returns the step's email for one recipient. A user gets only the values that they may see, and anyone else
