@@ -44,6 +44,14 @@ export function MergeDialog({ entity, item, title, onClose }: Props) {
           formatValue(duplicate, f) !== formatValue(item, f),
       )
     : [];
+  // The server has the whole rule. This is the part of it that the two records show.
+  const differs = (name: string) => differingFields.some((f) => f.name === name);
+  const requesters = [item, duplicate].map((r) => String(r?.requester_email ?? "").toLowerCase());
+  const isOtherCustomer =
+    entity.name === "case" &&
+    (item.contact && duplicate?.contact
+      ? differs("contact")
+      : differs("account") || differs("lead") || (differs("requester_email") && requesters[0] !== requesters[1]));
   const selectValueSource = (name: string, useDuplicate: boolean) => {
     const next = new Set(fieldsFromDuplicate);
     if (useDuplicate) next.add(name);
@@ -67,7 +75,14 @@ export function MergeDialog({ entity, item, title, onClose }: Props) {
         {selectedDuplicate?.id === item.id && (
           <Alert color="yellow">{i18n.t("A record cannot be merged with itself. Select a different record.")}</Alert>
         )}
-        {duplicate && selectedDuplicate?.id !== item.id && (
+        {isOtherCustomer && (
+          <Alert color="yellow">
+            {i18n.t(
+              "These cases are from different people, who would see each other’s messages. Make one the parent case of the other instead.",
+            )}
+          </Alert>
+        )}
+        {duplicate && selectedDuplicate?.id !== item.id && !isOtherCustomer && (
           <>
             <Text size="sm">
               {i18n.t(
