@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
@@ -231,7 +232,9 @@ func (d *decider) assignSet(r *crm.Record, f *crm.Field, op *crm.Op, v crm.Value
 	for i, e := range elems {
 		listed := slices.Contains(v.Set(), e)
 		removes := op.Kind == crm.OpSetRemove && listed || op.Kind == crm.OpPatch && !listed
-		if !removes || !d.authorSaw(stamps[i], op) || d.merges.wasKeptByMerge(f, e, stamps[i]) {
+		isRespelled := !listed && op.Kind != crm.OpSetRemove && !r.Entity.IsSystem() &&
+			slices.ContainsFunc(v.Set(), func(added string) bool { return sameElement(f, e, added) })
+		if !isRespelled && (!removes || !d.authorSaw(stamps[i], op) || d.merges.wasKeptByMerge(f, e, stamps[i])) {
 			out[e] = stamps[i]
 		}
 	}
@@ -244,6 +247,11 @@ func (d *decider) assignSet(r *crm.Record, f *crm.Field, op *crm.Op, v crm.Value
 	}
 	d.putSet(r, f.ID, out)
 	return checkSetSize(f, len(elems), len(out))
+}
+
+// sameElement reports whether a and b are one element of a set. Case does not matter in those that users type, such as tags.
+func sameElement(f *crm.Field, a, b string) bool {
+	return a == b || len(f.Options) == 0 && f.Source == "" && strings.EqualFold(a, b)
 }
 
 func (d *decider) putSet(r *crm.Record, f crm.FieldID, elems map[string]crm.Stamp) {

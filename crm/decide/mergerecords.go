@@ -167,7 +167,7 @@ func (mg *merger) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) erro
 				continue
 			}
 		case f.Kind == crm.Choices:
-			mg.mergeSets(survivor, sourceCell)
+			mg.mergeSets(survivor, f, sourceCell)
 			continue
 		case f.ConflictPolicy() == crm.Counter:
 			if err := mg.addToCounter(survivor, f, sourceCell.Value); err != nil {
@@ -198,7 +198,7 @@ func (mg *merger) setsExplicitly(r *crm.Record, f *crm.Field) bool {
 }
 
 // mergeSets adds the elements of sourceCell that survivor lacks.
-func (mg *merger) mergeSets(survivor *crm.Record, sourceCell *crm.Cell) {
+func (mg *merger) mergeSets(survivor *crm.Record, f *crm.Field, sourceCell *crm.Cell) {
 	out := map[string]crm.Stamp{}
 	if survivorCell := survivor.Cell(sourceCell.Field); survivorCell != nil {
 		for i, elem := range survivorCell.Value.Set() {
@@ -206,7 +206,7 @@ func (mg *merger) mergeSets(survivor *crm.Record, sourceCell *crm.Cell) {
 		}
 	}
 	for i, elem := range sourceCell.Value.Set() {
-		if _, present := out[elem]; !present {
+		if !slices.ContainsFunc(survivor.Value(f.ID).Set(), func(kept string) bool { return sameElement(f, kept, elem) }) {
 			s := sourceCell.Elems[i]
 			s.Rev = mg.env.Rev
 			out[elem] = s

@@ -59,6 +59,20 @@ func (view *memView) unmerge(t *testing.T, source int) crm.Decision {
 	return view.decideIn(t, 1, envAt(200), withBaseRev(crm.Op{Kind: crm.OpRestore, Entity: 16, Record: rid(source)}, view.rev))
 }
 
+func TestMerge_TagsIgnoreCase(t *testing.T) {
+	view := twoAccounts(t)
+	add := patch(16, rid(2), 9, crm.Input{Field: 19, Value: crm.ChoicesValue("VIP")})
+	add.Kind = crm.OpSetAdd
+	wantOutcome(t, view.decideIn(t, 1, envAt(20), add), crm.Accepted, "")
+	if got := view.records[rid(2)].Value(19).String(); got != "VIP;late" {
+		t.Errorf("after the addition: got %q, want the new spelling only", got)
+	}
+	wantOutcome(t, view.merge(t, 1, 2, 1), crm.Accepted, "")
+	if got := view.records[rid(1)].Value(19).String(); got != "late;vip" {
+		t.Errorf("after the merge: got %q, want the survivor's spelling only", got)
+	}
+}
+
 func TestMerge_FillsAndMoves(t *testing.T) {
 	view := twoAccounts(t)
 	wantOutcome(t, view.merge(t, 1, 2, 1), crm.Accepted, "")
