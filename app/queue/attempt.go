@@ -103,7 +103,7 @@ func (a *Attempt) Save(ctx context.Context, build func(*store.Reader, *crm.Reque
 			crashloop.Progress(ctx)
 			a.Record, a.ended = a.WithMutation(&crm.Mutation{Ops: req.Ops[:1]}), ends
 			return nil
-		case crm.CodeOf(err) == crm.CodeGuard && tries < maxConflicts:
+		case (crm.CodeOf(err) == crm.CodeGuard || crm.CodeOf(err) == crm.CodeExists) && tries < maxConflicts:
 		case !isFailover(err) && len(req.Ops) > 1:
 			return err
 		default:
