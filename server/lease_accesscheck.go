@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -160,7 +161,8 @@ func (a accessChecker) serve(ctx context.Context, c io.ReadWriter) error {
 		if update.Revocations, err = revocation.StatementsAfter(records, cursor.Rev); err != nil {
 			return err
 		}
-		if trimmed, err := r.TrimmedRev(); err != nil || trimmed > cursor.Rev { // deletions may be missing
+		update.Revocations = slices.DeleteFunc(update.Revocations, revocation.IsOptOut) // they must not delay the lease
+		if trimmed, err := r.TrimmedRev(); err != nil || trimmed > cursor.Rev {         // deletions may be missing
 			return err
 		}
 		update.Lease, err = newestLease(r, a.node.ca)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -185,6 +186,43 @@ func TestRestore_KeepsEveryKindOfRevocation(t *testing.T) {
 			}
 			hq.WantCount(s, "review", `code == "revoked_again"`, 1)
 		}
+	})
+}
+
+func TestRestore_KeepsOptOuts(t *testing.T) {
+	inStaffedSite(t, func(s *staffedSite) {
+		hq := s.hq
+		account := hq.Create(s, "account", api.Fields{"name": "Acme", "territory": "iberia"})
+		for _, name := range []string{"out", "withdrawn", "back"} {
+			s.ids[name] = hq.Create(s, "contact", api.Fields{"last_name": name, "email": name + "@example.org", "account": account})
+		}
+		given := time.Now()
+		consent := hq.Create(s, "consent", api.Fields{"contact": s.ids["withdrawn"], "purpose": "news", "given": given})
+		hq.WantCount(s, "contact", "consents != null", 1)
+		snapshot := hq.SaveSnapshot(s)
+
+		servertest.PassTime(time.Second)
+		call := &app.Call{App: hq.App(), Caller: app.Caller{Actor: app.ClusterActor, Channel: app.System}, Consistency: app.Local}
+		for _, address := range []string{"out@example.org", "stranger@example.org"} {
+			must(s.T, channel.OptOut(s.Context(), call, address, crm.RecordRef{}))
+		}
+		hq.Patch(s, "consent", consent, api.Fields{"withdrawn": time.Now()})
+		hq.Patch(s, "contact", s.ids["back"], api.Fields{"do_not_call": true})
+		hq.Patch(s, "contact", s.ids["back"], api.Fields{"do_not_call": false})
+		hq.Create(s, "suppression", api.Fields{"email": "bounced@example.org", "reason": "bounced"})
+		s.remove("suppression", hq.Create(s, "suppression", api.Fields{"email": "removed@example.org"}))
+		s.lisbon.Sync(s, hq)
+		if strings.Contains(strings.Join(s.statements(), ""), "example.org") {
+			s.Error("a statement, which every branch can read, has an address")
+		}
+
+		s.loseMaster(snapshot)
+		s.awaitSwitch(s.lisbon)
+		hq.Create(s, "contact", api.Fields{"last_name": "stranger", "email": "stranger@example.org", "account": account})
+		hq.WantColumn(s, "contact", "has_opted_out_of_email == true", "last_name", "out", "stranger")
+		hq.WantCount(s, "contact", "consents != null || do_not_call == true", 0)
+		hq.WantColumn(s, "suppression", `reason == "bounced"`, "email", "bounced@example.org")
+		hq.WantCount(s, "suppression", "", 1)
 	})
 }
 

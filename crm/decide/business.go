@@ -14,6 +14,9 @@ type Business interface {
 	Prepare(v crm.View, intent string, ops []crm.Op, today crm.Value) ([]crm.Op, error)
 	// Derive computes derived values after all ops are applied.
 	Derive(*Draft) error
+	// DeriveFromOptOuts computes only the values that depend on opt-outs, after a restore has repeated some. It refuses
+	// nothing that Derive has accepted.
+	DeriveFromOptOuts(*Draft) error
 	// Derives reports whether Derive would set this field of the record in its current state, overriding user
 	// input.
 	Derives(*Draft, *crm.Record, *crm.Field) (bool, error)

@@ -25,6 +25,8 @@ func (noopBusiness) IsClaimable(*crm.Entity) bool { return false }
 
 func (noopBusiness) Close(*decide.Draft, *crm.Record) {}
 
+func (noopBusiness) DeriveFromOptOuts(*decide.Draft) error { return nil }
+
 func (noopBusiness) Builtins() crm.Builtins { return catalog.Builtins() }
 
 func (noopBusiness) IsAutomation(string) bool { return false }

@@ -14,6 +14,7 @@ type revocationLog struct {
 	*decider
 	key      revocation.Key
 	enforced []string // what the decision has revoked again, for the alert
+	optedOut bool     // the decision has repeated an opt-out
 }
 
 // logRevocations signs the revocations that the mutation makes, and updates those that it lifts. An edit from before a
@@ -35,13 +36,21 @@ func logRevocations(d *decider) error {
 			}
 		}
 		if l.key != nil {
-			if err := cmp.Or(l.lift(e, before, after), l.add(before, after)); err != nil {
+			if err := cmp.Or(l.lift(e, before, after), l.add(e, before, after)); err != nil {
 				return err
 			}
 		}
 	}
+	return l.finish()
+}
+
+// finish completes the revocations that the decision has repeated.
+func (l *revocationLog) finish() error {
 	l.alert()
-	return nil
+	if !l.optedOut {
+		return nil
+	}
+	return l.env.Business.DeriveFromOptOuts(&Draft{l.decider})
 }
 
 func (l *revocationLog) lift(e *crm.Entity, before, after *crm.Record) error {
@@ -50,15 +59,22 @@ func (l *revocationLog) lift(e *crm.Entity, before, after *crm.Record) error {
 	}
 	known, err := revocation.About(l.View, after.ID)
 	for _, v := range known {
-		if v.Entity == e.ID && (v.Forbids(e, after) || after.Deleted && v.ChangesEmail(e)) {
+		if v.Entity == e.ID && (v.Block != nil || v.Forbids(e, after) || after.Deleted && v.ChangesEmail(e)) {
 			err = cmp.Or(err, l.save(v.Allowing(e, after)))
 		}
 	}
 	return err
 }
 
-func (l *revocationLog) add(before, after *crm.Record) error {
+func (l *revocationLog) add(e *crm.Entity, before, after *crm.Record) error {
 	made := revocation.Between(l.Schema(), before, after)
+	// An imported list can be too long to send to every branch, and can be imported again.
+	if revocation.IsBlockEntity(e) && !(&Draft{l.decider}).IsImport() {
+		var err error
+		if made, err = l.key.Block(e, after); err != nil {
+			return err
+		}
+	}
 	if len(made) > 0 && l.isReplacedAuthenticator(after) {
 		// A restore loses the new authenticator app, and the password alone must not sign the user in. deleteAgain
 		// removes the passwords in the backup; these statements remove one that a branch resends.

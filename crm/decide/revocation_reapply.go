@@ -36,13 +36,18 @@ func reapplyRevocations(d *decider) error {
 			return err
 		}
 	}
-	l.alert()
+	if err := l.finish(); err != nil {
+		return err
+	}
 	return d.placeCredentials()
 }
 
 func (l *revocationLog) reapply(v revocation.Revocation) error {
 	if known, err := l.record(crm.EntityRevocation, v.ID()); known != nil || err != nil {
 		return err
+	}
+	if v.Block != nil {
+		return l.blockAgain(v)
 	}
 	r, err := l.subjectOf(v)
 	if err != nil {
@@ -58,6 +63,43 @@ func (l *revocationLog) reapply(v revocation.Revocation) error {
 		return l.save(v.Allowing(l.Schema().EntityByID(r.Entity), r))
 	}
 	return cmp.Or(l.enforce(v, r), l.save(v))
+}
+
+// blockAgain creates or updates the record in v, unless it has changed since the restore.
+func (l *revocationLog) blockAgain(v revocation.Revocation) error {
+	e, draft := l.Schema().EntityByID(v.Entity), &Draft{l.decider}
+	stored, err := l.Record(v.Entity, v.Record)
+	switch {
+	case err != nil:
+		return err
+	case e == nil:
+		return l.save(v)
+	case stored != nil && (stored.Erased() || stored.Stamp.Rev > l.forkOf(v)):
+		return l.save(v.Allowing(e, stored))
+	}
+	cells, err := l.key.BlockCells(e, v)
+	if err != nil {
+		return err
+	}
+	if err := draft.Create(e, v.Record); err != nil {
+		return err
+	}
+	r, err := l.record(v.Entity, v.Record)
+	if err != nil {
+		return err
+	}
+	if r = l.edit(r); r.Deleted {
+		r.Deleted, r.Entered = false, l.env.Rev
+	}
+	for _, c := range cells { // even an equal value gets a new stamp, so that no resent edit counts as having seen it
+		l.put(r, c.Field, c.Value)
+	}
+	return l.save(v)
+}
+
+// forkOf returns the masters' last revision before the restore that lost v, whose timeline may have begun after the backup.
+func (l *revocationLog) forkOf(v revocation.Revocation) crm.Rev {
+	return cmp.Or(l.env.Lineage.EndOf(v.Timeline), l.env.Lineage.StartRev())
 }
 
 func (l *revocationLog) appliesTo(v revocation.Revocation, r *crm.Record) bool {
@@ -96,8 +138,7 @@ func (l *revocationLog) permission(role, entity string) (*crm.Record, error) {
 // isSuperseded reports whether the masters know of a later decision about v's term: one in v's own timeline, or one that
 // head office made after the restore. The edits of branches do not count, because they may be older ones that were resent.
 func (l *revocationLog) isSuperseded(v revocation.Revocation, r *crm.Record) (bool, error) {
-	lineage := l.env.Lineage
-	fork := cmp.Or(lineage.EndOf(v.Timeline), lineage.StartRev()) // v's timeline may have begun after the backup
+	lineage, fork := l.env.Lineage, l.forkOf(v)
 	known, err := revocation.About(l.View, v.Record)
 	if err != nil || slices.ContainsFunc(known, func(other revocation.Revocation) bool {
 		followsRestore := other.Branch == 0 && other.Rev > fork && other.Rev <= lineage.EndOf(other.Timeline)
@@ -158,6 +199,8 @@ func (l *revocationLog) enforce(v revocation.Revocation, r *crm.Record) error {
 		}
 	}
 	switch {
+	case v.OptOut: // no alert, because there is nothing to do
+		l.optedOut = true
 	case f.Name == field.Active:
 		l.report(r, "deactivated")
 	case e.Secret: // an integration

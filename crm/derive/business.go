@@ -123,6 +123,9 @@ func (Business) Derive(d *decide.Draft) error {
 	return nil
 }
 
+// DeriveFromOptOuts updates the summaries of active consents.
+func (Business) DeriveFromOptOuts(d *decide.Draft) error { return updateConsents(d) }
+
 // Validate enforces the invariants of sales documents; see [invariant.Check].
 func (Business) Validate(d *decide.Draft) error { return invariant.Check(d) }
 

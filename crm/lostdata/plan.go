@@ -255,6 +255,9 @@ func (p *planner) compare(s *saved) (*Change, error) {
 		if cur != nil && cur.Stamp.Rev > s.Fork && p.replaced[replacement{nodeTimeline{cur.Stamp.Node, s.Timeline}, s.Ref(), f.Name, cell.Stamp.Rev}] {
 			continue
 		}
+		if cur != nil && cur.Stamp.Derived() && cur.Stamp.Rev > s.Fork && f.Stricter(cur.Value, cell.Value) {
+			continue // the restore has repeated an opt-out that the branch had not received
+		}
 		// If the last edit of a counter or set was resent and the result differs, an earlier edit was lost.
 		sameLastEdit := cur != nil && cur.Stamp.Node == cell.Stamp.Node && cur.Stamp.Seq == cell.Stamp.Seq
 		lacksPart := (f.ConflictPolicy() == crm.Counter || f.Kind == crm.Choices) && sameLastEdit

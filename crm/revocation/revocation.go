@@ -1,5 +1,5 @@
-// Package revocation defines which changes take access away, and the signed statements with which nodes make restored
-// masters repeat them. See docs/internals/design/0025-credentials-and-revocations.md.
+// Package revocation defines which changes take access away or opt a person out, and the signed statements with which
+// nodes make restored masters repeat them. See docs/internals/design/0025-credentials-and-revocations.md.
 package revocation
 
 import (
@@ -33,6 +33,9 @@ type Revocation struct {
 
 	Value  json.RawMessage `json:"value,omitempty"`  // the widest value that the field may have, in its API form
 	Lifted bool            `json:"lifted,omitempty"` // it no longer applies
+
+	OptOut bool   `json:"opt_out,omitempty"` // it restricts contact with a person, instead of access
+	Block  []byte `json:"block,omitempty"`   // the encrypted values of a record that must exist; see Key.Block
 
 	Address crm.RecordID `json:"address,omitzero"` // of a deleted user; see AddressID
 	Role    string       `json:"role,omitempty"`   // of a permission, which the backup may lack
@@ -87,6 +90,12 @@ func parse(statement string) (v Revocation, err error) {
 	_, body, _ := strings.Cut(statement, " ")
 	err = json.Unmarshal([]byte(body), &v)
 	return v, err
+}
+
+// IsOptOut reports whether the statement is about an opt-out. It does not verify it.
+func IsOptOut(statement string) bool {
+	v, err := parse(statement)
+	return err == nil && v.OptOut
 }
 
 // About returns the revocations that view has for the record with that ID.

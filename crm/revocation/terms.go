@@ -49,7 +49,10 @@ var tracked = map[string]struct {
 	"node":        {false, []rule{{field: field.Status, narrows: becomes(crm.ChoiceValue("removed"))}}},
 	"break_glass": {false, []rule{{field: field.Until, narrows: isEarlier}}},
 	"share":       {true, []rule{{field: field.Edit, narrows: turnsOff}}},
-	"contact":     {false, []rule{{field: field.Portal, narrows: turnsOff}}},
+
+	"contact": {false, append([]rule{{field: field.Portal, narrows: turnsOff}}, optOutRules...)},
+	"lead":    {false, optOutRules},
+	"consent": {false, []rule{{field: field.Withdrawn, narrows: isSet}}},
 
 	// Integrations. Every branch can read a statement, so no rule may put an address or a secret in one.
 	"webhook":        {true, []rule{{field: field.Disabled, narrows: isSet}}},
@@ -59,6 +62,11 @@ var tracked = map[string]struct {
 	"phone_line":     {true, nil},
 	"mail_provider":  {false, []rule{{field: field.Settings, narrows: isCleared}, {field: field.Secret, narrows: isCleared}}},
 	"mirror_setting": {false, []rule{{field: field.Settings, narrows: isCleared}, {field: field.Password, narrows: isCleared}}},
+}
+
+var optOutRules = []rule{
+	{field: field.HasOptedOutOfEmail, narrows: becomes(crm.BoolValue(true))},
+	{field: field.DoNotCall, narrows: becomes(crm.BoolValue(true))},
 }
 
 func differs(from, to crm.Value) bool   { return !from.Equal(to) }
@@ -93,7 +101,9 @@ func elementsOf(v crm.Value) []string {
 func Affects(e *crm.Entity, before, after *crm.Record) bool {
 	t, ok := tracked[e.Name]
 	switch {
-	case !ok || crm.IsCredentialCopy(after):
+	case !ok:
+		return IsBlockEntity(e)
+	case crm.IsCredentialCopy(after):
 		return false
 	case e.ID == crm.EntityNode && after.Value(crm.NodeRole).Str() == "master": // a restore chooses the masters itself
 		return false
@@ -111,6 +121,9 @@ func Affects(e *crm.Entity, before, after *crm.Record) bool {
 // the change, for which [Affects] must be true.
 func Between(s *crm.Schema, before, after *crm.Record) (out []Revocation) {
 	e := s.EntityByID(after.Entity)
+	if IsBlockEntity(e) { // see Key.Block
+		return nil
+	}
 	base := Revocation{Term: Term{Entity: e.ID, Record: after.ID}}
 	if e.ID == crm.EntityPermission {
 		base.Role, base.Object = after.Value(crm.PermissionRole).Str(), after.Value(crm.PermissionEntity).Str()
@@ -145,7 +158,7 @@ func Between(s *crm.Schema, before, after *crm.Record) (out []Revocation) {
 			}
 		} else if x.narrows(from, to) {
 			add(e.Field(x.field).ID, "")
-			out[len(out)-1].Value = encode(to)
+			out[len(out)-1].Value, out[len(out)-1].OptOut = encode(to), e.Field(x.field).IsOptOut(to)
 		}
 	}
 	if e.Name == "user" {
@@ -194,7 +207,7 @@ func (v Revocation) Narrow(e *crm.Entity, r *crm.Record) (_ crm.Value, changed b
 
 // Forbids reports whether r, a record of e, gives access that v took away. It is false if [Revocation.SignsOut].
 func (v Revocation) Forbids(e *crm.Entity, r *crm.Record) bool {
-	if r.Deleted || v.Lifted {
+	if r.Deleted || v.Lifted || v.Block != nil {
 		return false
 	}
 	_, changed := v.Narrow(e, r)
@@ -211,7 +224,7 @@ func (v Revocation) ChangesEmail(e *crm.Entity) bool {
 func (v Revocation) Allowing(e *crm.Entity, r *crm.Record) Revocation {
 	switch {
 	case v.Value == nil:
-		v.Lifted = true
+		v.Lifted, v.Block = true, nil
 	case r.Deleted || e.Home == crm.HomeHeadOffice:
 		v.Lifted, v.Value = true, encode(crm.Value{})
 	default:
