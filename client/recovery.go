@@ -18,3 +18,8 @@ func (r Recovery) List(ctx context.Context) (api.RecoveryList, error) {
 func (r Recovery) Confirm(ctx context.Context, req api.RecoveryRequest) (api.RecoveryResult, error) {
 	return fetch[api.RecoveryResult](ctx, r.c, request{method: "POST", path: path("recovery", "confirm"), body: req})
 }
+
+// Finish ends the recovery without the items that are still listed. Repeating a request changes nothing.
+func (r Recovery) Finish(ctx context.Context, req api.RecoveryFinishRequest) (api.RecoveryFinishResult, error) {
+	return fetch[api.RecoveryFinishResult](ctx, r.c, request{method: "POST", path: path("recovery", "finish"), body: req})
+}

@@ -32,6 +32,8 @@ const (
 
 	NodeEnrollment FieldID = 210 // JSON: its latest request to replace an expired certificate
 	NodeImportedAt FieldID = 275 // when its second copy was last imported
+
+	NodeRecoveredAt FieldID = 312 // a replica: when the recovery of its copies was last finished, after a restore
 )
 
 func nodeEntity() *Entity {
@@ -52,7 +54,8 @@ func nodeEntity() *Entity {
 			newField(NodeLease, "lease", "Lease", Text),
 			newField(NodeProtocol, "protocol", "Protocol", Integer)}, slices.Concat(serviceFields(), rolloutFields(),
 			[]*Field{newField(NodeEnrollment, "enrollment", "Enrollment", Text),
-				newField(NodeImportedAt, "imported_at", "Imported", Instant)})...)}
+				newField(NodeImportedAt, "imported_at", "Imported", Instant),
+				newField(NodeRecoveredAt, "recovered_at", "Recovered", Instant)})...)}
 }
 
 // LastImportRev returns a revision that follows everything that was imported from the node's second copy, or 0.

@@ -61,8 +61,7 @@ func (n *Node) Members(ctx context.Context) ([]appfleet.Member, error) { return 
 func (n *Node) OfferedCopies() map[crm.NodeID][]lostdata.Copy { return n.offers.copies() }
 
 func (n *Node) SendOffer(ctx context.Context, copies []lostdata.Copy) error {
-	_, err := offerSender{n}.send(ctx, copies)
-	return err
+	return offerSender{n}.send(ctx, n.replica.Status().Timeline, copies)
 }
 
 func (n *Node) TrafficDays() []api.TrafficDay { return n.syncMonitor.TrafficDays() }

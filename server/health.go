@@ -51,7 +51,7 @@ func (m *healthMonitor) own() api.Health {
 		s.Sync, s.Lease, s.Lag = n.syncMonitor.Status(), n.lease.Status(), time.Duration(r.LagSeconds)*time.Second
 		s.Damaged, s.RepairStuck, s.JournalCorrupt = len(r.Diverged) > 0 || r.Corruption != "", r.RepairStuck, r.JournalCorrupt
 		s.SyncFailed, s.CaughtUp = r.SyncFailed, r.Connected && r.Cursor >= r.Revision
-		if r.SwitchingTimeline || n.recoveredTimeline.Load() != r.Timeline && n.replica.HasCopies() {
+		if r.SwitchingTimeline || n.awaitsRecovery() {
 			s.Other = append(s.Other, *health.AwaitingRecovery())
 		}
 		if !r.Connected {

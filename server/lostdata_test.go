@@ -659,41 +659,77 @@ func TestRecovery_AppliesAnItemWhoseRecordIsPresent(t *testing.T) {
 	})
 }
 
-func TestRecovery_IsAProblemUntilItIsComplete(t *testing.T) {
+func TestRecovery_IsAProblemUntilItIsFinished(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		const code = health.CodeRecoveryPending
 		d := newRestoreDrill(t)
+		want := func(hq, lisbon, porto bool) {
+			t.Helper()
+			servertest.Eventually(t, func() error {
+				got := [...]bool{hasProblem(t, d.hq, code), hasProblem(t, d.lisbon, code), hasProblem(t, d.porto, code)}
+				if got != [...]bool{hq, lisbon, porto} {
+					return fmt.Errorf("head office, Lisbon and Porto have the problem: %v", got)
+				}
+				return nil
+			})
+		}
+		finish := func(sites ...string) string {
+			result, err := d.hq.Client.Recovery().Finish(t.Context(), api.RecoveryFinishRequest{Sites: sites})
+			must(t, err)
+			d.converge(d.lisbon)
+			return fmt.Sprint(result.Finished, result.Pending)
+		}
 		account := d.create(d.hq, "account", api.Fields{"name": "Before", "territory": "iberia"})
 		d.backUp()
 		d.patch(d.hq, "account", account, api.Fields{"name": "Lost", "description": "lost"})
 		d.converge(d.lisbon, d.porto)
 		d.porto.Stop()
 		d.restore()
-		d.patch(d.hq, "account", account, api.Fields{"name": "Since"}) // a conflict, so the branches keep their copies
-		awaitProblem(t, d.hq, code)
-		if list := d.list(d.lisbon); !slices.Contains(list.Unreported, "porto") {
-			t.Errorf("got the unreported sites %q, want porto among them", list.Unreported)
+		d.patch(d.hq, "account", account, api.Fields{"name": "Since"})
+		d.confirm(api.RecoveryRequest{List: d.list(d.lisbon).ID})
+		time.Sleep(time.Minute) // virtual time, in which Lisbon repeats its offer, and the master logs how far it has synced
+		if list := d.list(d.lisbon); !hasProblem(t, d.lisbon, code) || !slices.Equal(list.Unreported, []string{"porto"}) {
+			t.Errorf("want Lisbon to be pending because of the conflict, and Porto to be unreported: %+v", list)
+		}
+		if got := finish(); got != "[lisbon] [porto]" {
+			t.Errorf("got the finished and pending sites %s", got)
 		}
 
 		d.porto = servertest.Start(t, d.porto.Settings)
 		d.list(d.lisbon, d.porto)
-		nodes := []*servertest.Node{d.hq, d.lisbon, d.porto}
-		want := func(pending bool) {
-			t.Helper()
-			time.Sleep(2 * time.Minute) // virtual time, in which the branches report
-			for _, n := range nodes {
-				if hasProblem(t, n, code) != pending {
-					t.Errorf("%s: want the problem: %t", n.Identity().Site, pending)
-				}
-			}
-			if list := d.list(); len(list.Unreported) > 0 {
-				t.Errorf("still unreported: %q", list.Unreported)
-			}
+		want(true, false, true)
+		finish("porto")
+		want(false, false, false)
+		d.hq.Restart(t)
+		d.lisbon.Restart(t)
+		if hasProblem(t, d.hq, code) || hasProblem(t, d.lisbon, code) {
+			t.Error("a restart brought the problem back")
 		}
-		want(true)
-		d.confirm(api.RecoveryRequest{List: d.list().ID})
-		time.Sleep(15 * time.Minute) // virtual time, in which the branches repeat their offers twice
-		want(false)
+		if len(d.list(d.lisbon).Items) != 1 {
+			t.Error("the declined item can no longer be confirmed")
+		}
+	})
+}
+
+// The branches keep their copies of a value that was entered again and then replaced, but nothing is listed.
+func TestRecovery_FinishesWhenNothingIsListed(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		d := newRestoreDrill(t)
+		account := d.create(d.hq, "account", api.Fields{"name": "Before", "territory": "iberia"})
+		d.backUp()
+		d.patch(d.hq, "account", account, api.Fields{"name": "Lost"})
+		d.converge(d.lisbon, d.porto)
+		d.lisbon.Stop()
+		d.restore()
+		d.patch(d.hq, "account", account, api.Fields{"name": "Lost"})
+		d.patch(d.hq, "account", account, api.Fields{"name": "Since"})
+		d.lisbon = servertest.Start(t, d.lisbon.Settings)
+		d.list(d.lisbon)
+		time.Sleep(time.Second) // virtual time, in which the master checks the offer
+		d.converge(d.lisbon)
+		if !d.lisbon.Replica().HasCopies() || hasProblem(t, d.lisbon, health.CodeRecoveryPending) {
+			t.Error("want Lisbon to have its copy, but not the problem")
+		}
 	})
 }
 

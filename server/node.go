@@ -127,7 +127,6 @@ type Node struct {
 	siteMonitor        *monitor.Master  // masters only
 	streams            peer.Server      // of the exchanges on the sync port
 	offers             offerStore       // masters only
-	recoveredTimeline  atomic.Uint64    // replicas only: the timeline whose masters need nothing more from the copies
 	commands           commandRunner
 	clock              *nodeclock.Clock
 	problems           problemChecks
@@ -391,7 +390,7 @@ func (n *Node) runLoop(ctx context.Context, loop func(context.Context) error) er
 // loops returns the background tasks. Run starts a goroutine for each.
 func (n *Node) loops() (loops []func(context.Context) error) {
 	if n.master != nil {
-		loops = append(loops, n.master.Run, n.purger().Run, recoveryWatcher{n}.Run, n.siteMonitor.Run)
+		loops = append(loops, n.master.Run, n.purger().Run, n.siteMonitor.Run)
 		loops = append(loops, blobNode{n}.moveToBucket, blobNode{n}.markMissing)
 		if n.id.Bootstrap {
 			loops = append(loops, n.bootstrap)

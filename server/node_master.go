@@ -20,7 +20,6 @@ import (
 	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
-	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -74,7 +73,7 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 	if err == nil {
 		nodeMetrics{n}.registerAutopilot()
 		n.problems.add(func() *api.NodeProblem { return rollbackProblem(n.master) })
-		n.problems.add(n.offers.problem.Load)
+		n.problems.add(n.masterRecoveryProblem)
 	}
 	return err
 }
@@ -155,10 +154,8 @@ func (n *Node) dataRecovery() *records.Recovery {
 		return subjects, err
 	}
 	hasCopies := func(node crm.NodeID) bool {
-		return slices.ContainsFunc(n.nodeReports.List(n.env.Now(), false), func(r monitor.Report) bool {
-			return r.Node == node && api.Health{Problems: r.Health.Problems}.Has(health.CodeRecoveryPending)
-		})
+		return api.Health{Problems: n.nodeReports.Health(node).Problems}.Has(health.CodeRecoveryPending)
 	}
 	return &records.Recovery{Offers: n.offers.copies, HasCopies: hasCopies, Erased: erased,
-		Mask: privacy.Mask, RecordImport: privacy.RecordImport, Confirmed: func() { n.offers.unchecked.Store(true) }}
+		Mask: privacy.Mask, RecordImport: privacy.RecordImport}
 }

@@ -36,7 +36,7 @@ func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error
 		case auth.ALPNRevoke:
 			return revocationExchange{n}.serve(ctx, s, from)
 		case auth.ALPNOffer:
-			return n.offers.serve(s, from)
+			return n.serveOffer(ctx, s, from)
 		}
 		return n.fleetSync.serve(ctx, s, from)
 	})

@@ -29,43 +29,7 @@ type Recovery struct {
 	Mask         func(*app.Reader) (func(string) string, error)
 	RecordImport func(context.Context, *app.App, crm.NodeID) error
 
-	Confirmed func() // called after each confirmation
-
 	confirming sync.Mutex
-}
-
-// Unreported returns the sorted sites of the replicas that have not synced since the last restore, or have yet to offer their
-// copies. rd must be unscoped.
-func (r *Recovery) Unreported(rd *store.Reader) (sites []string, _ error) {
-	lineage, err := rd.Lineage()
-	if err != nil || len(lineage.Forks) == 0 {
-		return nil, err
-	}
-	offers := r.Offers()
-	for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
-		if err != nil {
-			return nil, err
-		}
-		if rec.Value(crm.NodeRole).Str() != "replica" || rec.Value(crm.NodeStatus).Str() == "removed" {
-			continue
-		}
-		node := crm.NodeID(rec.Value(crm.NodeNumber).Int())
-		state, _, err := rd.NodeState(node)
-		if err != nil {
-			return nil, err
-		}
-		if max(state.Cursor, rec.Entered) <= lineage.StartRev() || len(offers[node]) == 0 && r.HasCopies(node) {
-			sites = append(sites, rec.Value(crm.NodeSite).Str())
-		}
-	}
-	slices.Sort(sites)
-	return slices.Compact(sites), nil
-}
-
-// IsPending reports whether a confirmation of the whole list would recover anything. rd must be unscoped.
-func (r *Recovery) IsPending(a *app.App, rd *store.Reader) (bool, error) {
-	items, err := r.planFrom(a, rd)
-	return slices.ContainsFunc(items, func(item *lostdata.Item) bool { return item.Refusal == "" && len(item.Ops(false)) > 0 }), err
 }
 
 func (r *Recovery) plan(rd *app.Reader) ([]*lostdata.Item, error) {
@@ -92,7 +56,7 @@ func (r *Recovery) List(rd *app.Reader, _ app.None) (api.RecoveryList, error) {
 	if err != nil {
 		return api.RecoveryList{}, err
 	}
-	unreported, err := r.Unreported(rd.Unscoped()) // first, so that an offer which arrives now is in one of the two
+	_, unreported, err := r.Pending(rd.Unscoped()) // first, so that an offer which arrives now is in one of the two
 	if err != nil {
 		return api.RecoveryList{}, err
 	}
@@ -162,7 +126,6 @@ func (r *Recovery) Confirm(ctx context.Context, c *app.Call, in api.RecoveryRequ
 	}
 	r.confirming.Lock()
 	defer r.confirming.Unlock()
-	defer r.Confirmed()
 	items, err := app.Query(ctx, c, r.plan)
 	if err != nil {
 		return api.RecoveryResult{}, err

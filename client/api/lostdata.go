@@ -69,3 +69,14 @@ type RecoveryFailure struct {
 	Code    crm.Code `json:"code"`
 	Message string   `json:"message"`
 }
+
+// A RecoveryFinishRequest ends a recovery without the items that are still listed.
+type RecoveryFinishRequest struct {
+	Sites []string `json:"sites,omitempty" doc:"Sites to finish, even if they have not reported; default: all that have reported"`
+}
+
+// A RecoveryFinishResult says what a RecoveryFinishRequest did.
+type RecoveryFinishResult struct {
+	Finished []string `json:"finished,omitempty" doc:"Sites whose recovery the request has finished"`
+	Pending  []string `json:"pending,omitempty" doc:"Sites whose recovery is still pending"`
+}

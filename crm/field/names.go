@@ -347,6 +347,7 @@ const (
 	Recipients           = "recipients"
 	Record               = "record"
 	Records              = "records"
+	RecoveredAt          = "recovered_at"
 	Redirect             = "redirect"
 	Reference            = "reference"
 	References           = "references"

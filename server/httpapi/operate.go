@@ -95,6 +95,8 @@ func (s *Server) nodeRoutes() []route {
 		newRoute("POST /api/v1/recovery/confirm", "confirm_recovery", admins, app.AuditAction,
 			recoveryOnly(handleCall(c.Recovery.Confirm)), "Recover listed data from the branches, at a master",
 			noDeadline, editsCustomerData),
+		newRoute("POST /api/v1/recovery/finish", "finish_recovery", admins, app.AuditAction,
+			recoveryOnly(handleCall(c.Recovery.Finish)), "End a recovery without the data that is still listed, at a master"),
 		newRoute("GET /api/v1/keys", "list_keys", admins, app.AuditRead, handleCall(fleet.Keys), "List this node's keys for encrypted fields"),
 		newRoute("POST /api/v1/keys", "rotate_keys", admins, app.AuditAction,
 			handleCall(fleet.RotateKeys), "Rotate the keys for encrypted fields, at a master"),

@@ -96,11 +96,11 @@ func RolledBack() api.NodeProblem {
 			"and then dismiss the alert in Needs review.")[0]
 }
 
-// RecoveryPending returns the problem of a restored master, or nil if no branch offers lost data and no site is unreported.
-func RecoveryPending(offered bool, unreported []string) *api.NodeProblem {
+// RecoveryPending returns the problem of a restored master, or nil if no site offers lost data or is unreported.
+func RecoveryPending(offering, unreported []string) *api.NodeProblem {
 	var causes []string
-	if offered {
-		causes = append(causes, "branches offer records that the restore lost")
+	if len(offering) > 0 {
+		causes = append(causes, "these branches offer records that the restore lost: "+strings.Join(offering, ", "))
 	}
 	if len(unreported) > 0 {
 		causes = append(causes, "these branches have not yet reported what the restore lost: "+strings.Join(unreported, ", "))
@@ -109,7 +109,8 @@ func RecoveryPending(offered bool, unreported []string) *api.NodeProblem {
 		return nil
 	}
 	return &warning(CodeRecoveryPending, strings.Join(causes, "; "),
-		"Wait for every branch to connect, or remove it. Run `tradepost operator recovery list`, and confirm the list.")[0]
+		"Run `tradepost operator recovery list` when the branches have connected, and confirm the list. "+
+			"To decline what is left, run `tradepost operator recovery finish`.")[0]
 }
 
 // AwaitingRecovery returns the problem of a replica that may have records which the restored masters lack.

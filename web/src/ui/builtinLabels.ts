@@ -621,6 +621,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Records remaining", message: "Records remaining" });
   i18n.t({ id: "label/Records with mentions removed", message: "Records with mentions removed" });
   i18n.t({ id: "label/Records with name retained", message: "Records with name retained" });
+  i18n.t({ id: "label/Recovered", message: "Recovered" });
   i18n.t({ id: "label/Redirect URL", message: "Redirect URL" });
   i18n.t({ id: "label/Reference", message: "Reference" });
   i18n.t({ id: "label/References", message: "References" });

@@ -19,7 +19,8 @@ import (
 )
 
 func recoveryCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "recovery", Short: "Recover data that a restore lost from the branches"}, recoveryList(c), recoveryConfirm(c))
+	return cli.CommandGroup(&cobra.Command{Use: "recovery", Short: "Recover data that a restore lost from the branches"},
+		recoveryList(c), recoveryConfirm(c), recoveryFinish(c))
 }
 
 func recoveryList(c *cli.Env) *cobra.Command {
@@ -82,6 +83,7 @@ func writeRecoveryList(w io.Writer, list api.RecoveryList) {
 			"and keep the current value wherever there is a conflict, run:\n"+
 			"  tradepost operator recovery confirm --list %s\n", list.ID)
 	}
+	fmt.Fprintln(w, "\nTo end the recovery without the listed items, run:\n  tradepost operator recovery finish")
 }
 
 // recoveryDetails returns one line for a new record, or one for each field of another change.
@@ -172,4 +174,30 @@ func writeRecoveryResult(w io.Writer, r api.RecoveryResult) {
 	for _, f := range r.Failures {
 		fmt.Fprintf(w, "Failed: %s %s: %s\n", f.Entity, f.Record, cli.Sanitize(f.Message))
 	}
+}
+
+func recoveryFinish(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "finish [SITE...]", Short: "End the recovery without the data that is still listed",
+		Long: `Decline the items that "tradepost operator recovery list" still shows, so that the masters and
+branches stop reporting recovery_pending. A branch that has not reported yet stays pending, unless
+you name its site. Nothing is deleted: you can confirm an item until 30 days after the restore.`,
+		Example: `  tradepost operator recovery finish
+  tradepost operator recovery finish lisbon`,
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, sites []string) error {
+			result, err := cl.Recovery().Finish(ctx, api.RecoveryFinishRequest{Sites: sites})
+			if err != nil {
+				return err
+			}
+			return c.Print(struct {
+				SchemaVersion int `json:"schema_version"`
+				api.RecoveryFinishResult
+			}{cli.SchemaVersion, result}, func(w io.Writer) {
+				if len(result.Pending) == 0 {
+					fmt.Fprintln(w, "The recovery is finished.")
+					return
+				}
+				fmt.Fprintf(w, "The recovery is still pending for %s. Wait for their reports, or name them in this command.\n",
+					cli.Sanitize(strings.Join(result.Pending, ", ")))
+			})
+		})}
 }
