@@ -27,6 +27,7 @@ type Restoration struct {
 	RaftAddress   string       // host:port at which other masters reach the node
 	BackupTakenAt time.Time    // when the backup was taken; zero if From is not a backup
 	Replaced      fsm.Counters // of the database that the new one replaces; zero if it is lost
+	LastNumbers   []string     // see fsm.Fork
 	Now           time.Time
 	Rand          io.Reader
 }
@@ -45,7 +46,8 @@ func (r Restoration) Run(ctx context.Context) (fsm.Restored, error) {
 		return fsm.Restored{}, err
 	}
 	voter := raft.Server{Suffrage: raft.Voter, ID: raftnode.ServerID(r.Node), Address: raft.ServerAddress(r.RaftAddress)}
-	fork := fsm.Fork{Node: r.Node, Voter: voter, BackupTakenAt: r.BackupTakenAt, Replaced: r.Replaced, Now: r.Now, Rand: r.Rand}
+	fork := fsm.Fork{Node: r.Node, Voter: voter, BackupTakenAt: r.BackupTakenAt, Replaced: r.Replaced,
+		LastNumbers: r.LastNumbers, Now: r.Now, Rand: r.Rand}
 	var result fsm.Restored
 	var at fsm.Position
 	err = db.Update(func(tx *store.Tx) (err error) {

@@ -146,6 +146,32 @@ func testRestoreNeverReusesNumbers(t *testing.T) {
 	allocate("clock-behind")
 }
 
+func TestRestore_ContinuesAfterAGivenNumber(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq := servertest.NewMaster(t)
+		_, err := hq.Client.Territories().Add(t.Context(), "north", "North", 0)
+		must(t, err)
+		d, account := &restoreDrill{T: t, hq: hq}, hq.Create(t, "account", api.Fields{"name": "Acme", "territory": "north"})
+		d.issueInvoice(account, "1.00 EUR")
+		backup := hq.SaveSnapshot(t)
+		_, lost := d.issueInvoice(account, "2.00 EUR")
+		hq.Stop()
+		for _, wrong := range []string{"invoice=INV-000001", "invoice=ORD-000002", "invoice", "user=2"} {
+			if _, err := recovery.Restore(t.Context(), hq.Settings, backup, servertest.Env(), wrong); crm.CodeOf(err) != crm.CodeInvalid {
+				t.Errorf("%s: got %v, want invalid", wrong, err)
+			}
+		}
+		for _, lastNumbers := range [][]string{nil, {"invoice=" + lost}} { // the second takes back the gap of the first
+			_, err = recovery.Restore(t.Context(), hq.Settings, backup, servertest.Env(), lastNumbers...)
+			must(t, err)
+		}
+		hq.Restart(t)
+		if _, next := d.issueInvoice(account, "3.00 EUR"); next != "INV-000003" {
+			t.Errorf("the next invoice is %s, want INV-000003", next)
+		}
+	})
+}
+
 // A join token that was unused at the time of the backup may have been used since, so a restore
 // invalidates it. A token created after the backup is invalid too.
 func TestRestore_InvalidatesJoinTokens(t *testing.T) {

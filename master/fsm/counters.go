@@ -17,6 +17,7 @@ type Counters struct {
 	lastSeq crm.Seq
 	next    map[crm.EntityID]int64 // of nodes and territories
 	series  []seriesCounter
+	highest map[string]int64 // by series: the highest counter that a record has
 }
 
 type seriesCounter struct {
@@ -28,7 +29,7 @@ type seriesCounter struct {
 // ReadCounters returns the counters in the database of the given master. If some are unreadable, it returns the
 // others along with the error.
 func ReadCounters(db *store.DB, node crm.NodeID) (Counters, error) {
-	c := Counters{next: map[crm.EntityID]int64{}}
+	c := Counters{next: map[crm.EntityID]int64{}, highest: map[string]int64{}}
 	var errs []error
 	// A corrupt page ends the transaction that reads it, so each counter has its own.
 	read := func(fn func(*store.Tx) error) { errs = append(errs, db.View(fn)) }
@@ -55,6 +56,11 @@ func ReadCounters(db *store.DB, node crm.NodeID) (Counters, error) {
 				read(func(tx *store.Tx) error {
 					last, err := lastNumber(tx, e, f)
 					c.series = append(c.series, seriesCounter{e, f, last})
+					return err
+				})
+				read(func(tx *store.Tx) error {
+					highest, err := highestNumber(tx, e, f)
+					c.highest[f.Series] = max(c.highest[f.Series], highest)
 					return err
 				})
 			}

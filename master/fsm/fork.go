@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type Fork struct {
 	Voter         raft.Server // its entry in the Raft configuration
 	BackupTakenAt time.Time   // zero if the database does not come from a backup
 	Replaced      Counters    // of the database that the restored one replaces; zero if it is lost
+	LastNumbers   []string    // the last number that the masters issued in a series, if known, as in "invoice=INV-000123"
 	Now           time.Time
 	Rand          io.Reader
 }
@@ -39,7 +41,8 @@ type Restored struct {
 	SkippedNumbers []NumberRange `json:"skipped_numbers"` // lost documents may have some of them
 }
 
-// Apply moves the database to a new timeline. The error has code forbidden unless Node is an active master in it.
+// Apply moves the database to a new timeline. The error has code forbidden unless Node is an active master in it,
+// and code invalid if one of LastNumbers is malformed or lower than the number of an existing document.
 func (f Fork) Apply(tx *store.Tx) (Restored, error) {
 	lineage, err := tx.Lineage()
 	if err != nil {
@@ -62,7 +65,7 @@ func (f Fork) Apply(tx *store.Tx) (Restored, error) {
 		func() error { return f.setServers(tx) },
 		func() error { return f.setBackup(tx, rev) },
 		func() (err error) {
-			skip := func() error { return errors.Join(f.skipNumbers(tx), f.Replaced.raise(tx, f.Node)) }
+			skip := func() error { return cmp.Or(f.skipNumbers(tx), f.Replaced.raise(tx, f.Node), f.continueSeries(tx)) }
 			result.SkippedNumbers, err = skippedBy(tx, f.Now.UTC(), skip)
 			return err
 		},

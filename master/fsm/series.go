@@ -29,6 +29,12 @@ func lastNumber(tx *store.Tx, e *crm.Entity, f *crm.Field) (int64, error) {
 	if len(b) == 8 {
 		return int64(binary.BigEndian.Uint64(b)) + skipped, nil
 	}
+	highest, err := highestNumber(tx, e, f)
+	return highest + skipped, err
+}
+
+// highestNumber returns the highest counter that a record has in the masters' series for a field, or 0.
+func highestNumber(tx *store.Tx, e *crm.Entity, f *crm.Field) (int64, error) {
 	highest, counterOf := int64(0), f.Numbering("").Parser()
 	for r, err := range tx.Scan(e.ID) {
 		if err != nil {
@@ -36,7 +42,7 @@ func lastNumber(tx *store.Tx, e *crm.Entity, f *crm.Field) (int64, error) {
 		}
 		highest = max(highest, counterOf(r.Value(f.ID).Str()))
 	}
-	return highest + skipped, nil
+	return highest, nil
 }
 
 // advanceToStart moves each series that has not reached its starting number to just before it. A restore skips numbers from there,
@@ -101,6 +107,9 @@ func skippedBy(tx *store.Tx, day time.Time, skip func() error) (ranges []NumberR
 		last, err := lastNumber(tx, s.entity, s.field)
 		if err != nil {
 			return nil, err
+		}
+		if last <= s.last {
+			continue
 		}
 		format := s.field.Numbering("").Format
 		ranges = append(ranges, NumberRange{s.entity.Name, format(s.last+1, day).Str(), format(last, day).Str()})

@@ -25,14 +25,18 @@ import (
 // If Restore is interrupted, either nothing has changed or the next process to open the node finishes the
 // restore. Repeating the call also finishes it, and returns the original result.
 //
+// Document numbers skip ahead, except in the series of lastNumbers; see [fsm.Fork].
+//
 // Errors: locked if the master is running, wrong_cluster for a backup of another cluster, and the errors
 // of [master.VerifyBackup] and of the store.
-func Restore(ctx context.Context, s config.Settings, backupPath string, env config.Env) (datadir.Restored, error) {
-	return restore(ctx, s, backupPath, nil, env)
+func Restore(ctx context.Context, s config.Settings, backupPath string, env config.Env, lastNumbers ...string) (datadir.Restored, error) {
+	return restore(ctx, s, backupPath, nil, env, lastNumbers)
 }
 
 // restore restores the backup u, or only a snapshot if u is nil.
-func restore(ctx context.Context, s config.Settings, backupPath string, u *UnpackedBackup, env config.Env) (datadir.Restored, error) {
+func restore(
+	ctx context.Context, s config.Settings, backupPath string, u *UnpackedBackup, env config.Env, lastNumbers []string,
+) (datadir.Restored, error) {
 	env = env.WithDefaults()
 	id, release, err := lockForRestore("restore", s, env)
 	if err != nil {
@@ -65,7 +69,7 @@ func restore(ctx context.Context, s config.Settings, backupPath string, u *Unpac
 		defer files.Close()
 		open = files.Open
 	}
-	restoration := master.Restoration{From: backupPath, Size: b.Size, BackupTakenAt: b.CreatedAt}
+	restoration := master.Restoration{From: backupPath, Size: b.Size, BackupTakenAt: b.CreatedAt, LastNumbers: lastNumbers}
 	if restoration.Replaced, err = readCounters(s.Path("master.db"), id.Node); err != nil {
 		// A damaged database is a reason for a restore, so it must not prevent one.
 		env.Logger.Warn("cannot read which numbers the previous database issued; estimating them from the clock", "error", err)
@@ -103,9 +107,9 @@ func readCounters(path string, node crm.NodeID) (c fsm.Counters, err error) {
 
 // Promote makes the master in s.Dir the cluster's only master, using the data that it already has. It is
 // meant for a nonvoter after all voters are permanently lost. Voters that are still running keep
-// committing to the old timeline, and this master never receives those edits. Interruptions and errors are
+// committing to the old timeline, and this master never receives those edits. Numbers, interruptions and errors are
 // handled as in [Restore].
-func Promote(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
+func Promote(ctx context.Context, s config.Settings, env config.Env, lastNumbers ...string) (datadir.Restored, error) {
 	env = env.WithDefaults()
 	id, release, err := lockForRestore("promote", s, env)
 	if err != nil {
@@ -126,7 +130,7 @@ func Promote(ctx context.Context, s config.Settings, env config.Env) (datadir.Re
 	if err != nil {
 		return datadir.Restored{}, datadir.Errorf("promote", path, "%v", err)
 	}
-	swap, err := StageFiles(ctx, s, id, master.Restoration{From: path, Size: info.Size()}, nil, env)
+	swap, err := StageFiles(ctx, s, id, master.Restoration{From: path, Size: info.Size(), LastNumbers: lastNumbers}, nil, env)
 	if err != nil {
 		return datadir.Restored{}, err
 	}

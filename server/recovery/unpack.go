@@ -133,8 +133,8 @@ func (u *UnpackedBackup) VerifyFiles(ctx context.Context) error {
 }
 
 // Restore is like the function [Restore], with the backup's database, files, keys, portal passwords and audit entries.
-func (u *UnpackedBackup) Restore(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
-	return restore(ctx, s, u.Snapshot, u, env)
+func (u *UnpackedBackup) Restore(ctx context.Context, s config.Settings, env config.Env, lastNumbers ...string) (datadir.Restored, error) {
+	return restore(ctx, s, u.Snapshot, u, env, lastNumbers)
 }
 
 // InstallIdentity copies the identity of the master that created the backup to dir, which must not contain

@@ -43,18 +43,25 @@ See docs/operations/backup.md for the procedure.`
 type restoreFlags struct {
 	startFlags
 	ignoreRunningMasters, discardNewer, keysLost bool
+	lastNumbers                                  []string
+}
+
+func registerLastNumbers(cmd *cobra.Command, lastNumbers *[]string) {
+	cmd.Flags().StringArrayVar(lastNumbers, "last-number", nil,
+		"last number that head office issued, as in invoice=INV-000123, to continue that series without a gap (repeatable)")
 }
 
 func (rf *restoreFlags) register(cmd *cobra.Command) {
 	rf.registerConfigAndDir(cmd, addressFlags...)
 	rf.registerStart(cmd)
+	registerLastNumbers(cmd, &rf.lastNumbers)
 	cmd.Flags().BoolVar(&rf.keysLost, cli.KeysLostFlag, false, "restore although field encryption keys are missing; their values stay unreadable")
 	cmd.Flags().BoolVar(&rf.ignoreRunningMasters, cli.IgnoreMastersFlag, false, cli.IgnoreMastersHelp)
 	cmd.Flags().BoolVar(&rf.discardNewer, cli.DiscardNewerFlag, false, cli.DiscardNewerHelp)
 }
 
 // A restoreFunc restores one snapshot or backup.
-type restoreFunc func(context.Context, config.Settings, config.Env) (datadir.Restored, error)
+type restoreFunc func(ctx context.Context, s config.Settings, env config.Env, lastNumbers ...string) (datadir.Restored, error)
 
 // restoreFile restores a local file. If only the admin can read it, the directory's owner gets a temporary copy.
 func restoreFile(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, file string) error {
@@ -63,8 +70,8 @@ func restoreFile(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Sett
 		return cli.LocalError("copy", file, err)
 	}
 	defer remove()
-	restore := func(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
-		return recovery.Restore(ctx, s, readable, env)
+	restore := func(ctx context.Context, s config.Settings, env config.Env, lastNumbers ...string) (datadir.Restored, error) {
+		return recovery.Restore(ctx, s, readable, env, lastNumbers...)
 	}
 	return confirmAndRestore(c, cmd, rf, s, readable, restore, nil)
 }
@@ -107,7 +114,7 @@ func checkAndConfirmRestore(
 }
 
 func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, restore restoreFunc) error {
-	result, err := restore(cmd.Context(), s, config.Env{Now: c.Now})
+	result, err := restore(cmd.Context(), s, config.Env{Now: c.Now}, rf.lastNumbers...)
 	if err != nil {
 		return err
 	}
@@ -121,6 +128,7 @@ const votersLostFlag = "confirm-voters-lost"
 func RaftRecoverCommand(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
 	var confirmed, ignoreRunningMasters bool
+	var lastNumbers []string
 	cmd := &cobra.Command{
 		Use:   "recover --" + votersLostFlag,
 		Short: "Recover a cluster that has permanently lost quorum",
@@ -141,6 +149,7 @@ the old masters in the meantime are lost. See docs/operations/backup.md.`,
 		Args: cli.WantArgs(),
 	}
 	sf.registerConfigAndDir(cmd, addressFlags...)
+	registerLastNumbers(cmd, &lastNumbers)
 	cmd.Flags().BoolVar(&confirmed, votersLostFlag, false, "confirm that the voters are permanently lost and will never run again")
 	cmd.Flags().BoolVar(&ignoreRunningMasters, cli.IgnoreMastersFlag, false, cli.IgnoreMastersHelp)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -159,7 +168,7 @@ the old masters in the meantime are lost. See docs/operations/backup.md.`,
 					return err
 				}
 			}
-			result, err := recovery.Promote(cmd.Context(), s, config.Env{Now: c.Now})
+			result, err := recovery.Promote(cmd.Context(), s, config.Env{Now: c.Now}, lastNumbers...)
 			if err != nil {
 				return err
 			}
@@ -186,7 +195,8 @@ func finishRestore(c *cli.Env, s config.Settings, result datadir.Restored, start
 		c.Note("This master will back up to its backup.target every %v, and delete the backups there that backup.keep (%v) does not select. "+
 			"If it is a test copy, remove the target before you start it.", s.Backup.Every, s.Backup.Keep)
 	}
-	c.Note("Keep this output for your auditor. Document numbers skip ahead, because lost documents may have used some.")
+	c.Note("Keep this output for your auditor. Document numbers skip ahead, because lost documents may have used some, " +
+		"except in the series for which you passed --last-number.")
 	if !starts {
 		c.Note("Next: %s", nextCommand)
 	}
