@@ -104,6 +104,9 @@ func TestRollback_IsTreatedAsARestore(t *testing.T) {
 		"its revision was used again, and it idled": {reusesRevs: true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if testing.Short() && (!c.reusesRevs || !c.branchEdits) {
+				t.Skip("a variant of a slow test")
+			}
 			servertest.InVirtualTime(t, func(t *testing.T) { testRollback(t, c.reusesRevs, c.branchEdits) })
 		})
 	}
@@ -213,6 +216,9 @@ func wantRecovered(t *testing.T, hq, branch *servertest.Node, account string) {
 
 // The relay misses the lost edit and follows the rolled-back master, so it is ahead of the branch that has the edit.
 func TestRollback_BehindARelay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("restarts three or more nodes several times")
+	}
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, relay, branch := newRelayedBranch(t)
 		relay.Stop()
@@ -246,6 +252,9 @@ func TestRollback_BehindARelay(t *testing.T) {
 // A hostile Lisbon first syncs with the rolled-back master, and only then proves the rollback. That must not move the fork
 // past what Porto has to save.
 func TestRollback_ProvedLate(t *testing.T) {
+	if testing.Short() {
+		t.Skip("restarts three or more nodes several times")
+	}
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		d, withoutProof, withProof := newRestoreDrill(t), t.TempDir(), t.TempDir()
 		d.lisbon.Stop()
@@ -277,6 +286,9 @@ func TestRollback_ProvedLate(t *testing.T) {
 }
 
 func TestRollback_ThreeMasters(t *testing.T) {
+	if testing.Short() {
+		t.Skip("restarts three or more nodes several times")
+	}
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		masters := servertest.NewTrio(t).Nodes[:]
 		hq := masters[0]
