@@ -212,8 +212,10 @@ func TestRestore_KeepsOptOuts(t *testing.T) {
 		hq.Create(s, "suppression", api.Fields{"email": "bounced@example.org", "reason": "bounced"})
 		s.remove("suppression", hq.Create(s, "suppression", api.Fields{"email": "removed@example.org"}))
 		s.lisbon.Sync(s, hq)
-		if strings.Contains(strings.Join(s.statements(), ""), "example.org") {
-			s.Error("a statement, which every branch can read, has an address")
+		hash, err := json.Marshal(crm.RetainedOptOutID("stranger@example.org"))
+		must(s.T, err)
+		if all := strings.Join(s.statements(), ""); strings.Contains(all, "example.org") || strings.Contains(all, string(hash)) {
+			s.Error("a statement, which every branch can read, has an address or its hash")
 		}
 
 		s.loseMaster(snapshot)

@@ -57,7 +57,11 @@ func (l *revocationLog) lift(e *crm.Entity, before, after *crm.Record) error {
 	if before == nil {
 		return nil
 	}
-	known, err := revocation.About(l.View, after.ID)
+	subject := after.ID
+	if revocation.IsBlockEntity(e) {
+		subject = l.key.BlockSubject(after.ID)
+	}
+	known, err := revocation.About(l.View, subject)
 	for _, v := range known {
 		if v.Entity == e.ID && (v.Block != nil || v.Forbids(e, after) || after.Deleted && v.ChangesEmail(e)) {
 			err = cmp.Or(err, l.save(v.Allowing(e, after)))

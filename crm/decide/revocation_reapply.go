@@ -68,23 +68,23 @@ func (l *revocationLog) reapply(v revocation.Revocation) error {
 // blockAgain creates or updates the record in v, unless it has changed since the restore.
 func (l *revocationLog) blockAgain(v revocation.Revocation) error {
 	e, draft := l.Schema().EntityByID(v.Entity), &Draft{l.decider}
-	stored, err := l.Record(v.Entity, v.Record)
-	switch {
-	case err != nil:
-		return err
-	case e == nil:
+	if e == nil {
 		return l.save(v)
-	case stored != nil && (stored.Erased() || stored.Stamp.Rev > l.forkOf(v)):
-		return l.save(v.Allowing(e, stored))
 	}
-	cells, err := l.key.BlockCells(e, v)
+	id, cells, err := l.key.OpenBlock(e, v)
 	if err != nil {
 		return err
 	}
-	if err := draft.Create(e, v.Record); err != nil {
+	switch stored, err := l.Record(e.ID, id); {
+	case err != nil:
+		return err
+	case stored != nil && (stored.Erased() || stored.Stamp.Rev > l.forkOf(v)):
+		return l.save(v.Allowing(e, stored))
+	}
+	if err := draft.Create(e, id); err != nil {
 		return err
 	}
-	r, err := l.record(v.Entity, v.Record)
+	r, err := l.record(e.ID, id)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
@@ -23,6 +24,12 @@ var blockFields = map[string][]string{
 // IsBlockEntity reports whether the records of e block email to an address.
 func IsBlockEntity(e *crm.Entity) bool { return blockFields[e.Name] != nil }
 
+// BlockSubject returns the ID that stands for a blocking record in its revocations. The record's own ID can be a plain
+// hash of an address, with which every branch could test who has unsubscribed, even after an erasure.
+func (k Key) BlockSubject(id crm.RecordID) crm.RecordID {
+	return crm.HashID([sha256.Size]byte(k.derive("subject " + id.String())))
+}
+
 // Block returns the revocation that creates r again, without its Timeline, Rev and Branch. It returns none if r, a
 // record of e, blocks nothing. The result is the same at every master.
 func (k Key) Block(e *crm.Entity, r *crm.Record) ([]Revocation, error) {
@@ -34,7 +41,7 @@ func (k Key) Block(e *crm.Entity, r *crm.Record) ([]Revocation, error) {
 	for _, name := range names {
 		values[name] = encode(row.Value(name))
 	}
-	plain, err := json.Marshal(values)
+	encoded, err := json.Marshal(values)
 	if err != nil {
 		return nil, err
 	}
@@ -42,26 +49,29 @@ func (k Key) Block(e *crm.Entity, r *crm.Record) ([]Revocation, error) {
 	if err != nil {
 		return nil, err
 	}
-	nonce := k.derive(fmt.Sprintf("nonce %s %s", r.ID, plain))[:aead.NonceSize():aead.NonceSize()] // decisions have no randomness
-	return []Revocation{{Term: Term{Entity: e.ID, Record: r.ID}, OptOut: true, Block: aead.Seal(nonce, nonce, plain, nil)}}, nil
+	plain := slices.Concat(r.ID[:], encoded)
+	nonce := slices.Clip(k.derive("nonce " + string(plain))[:aead.NonceSize()]) // decisions have no randomness
+	term := Term{Entity: e.ID, Record: k.BlockSubject(r.ID)}
+	return []Revocation{{Term: term, OptOut: true, Block: aead.Seal(nonce, nonce, plain, nil)}}, nil
 }
 
-// BlockCells returns the values in v.Block. e is the entity of v.
-func (k Key) BlockCells(e *crm.Entity, v Revocation) (cells []crm.Input, _ error) {
+// OpenBlock returns the record's ID and values in v.Block. e is the entity of v.
+func (k Key) OpenBlock(e *crm.Entity, v Revocation) (id crm.RecordID, cells []crm.Input, _ error) {
 	aead, err := k.cipher()
 	if err != nil {
-		return nil, err
+		return id, nil, err
 	}
 	if len(v.Block) < aead.NonceSize() {
-		return nil, errors.New("the revocation has no values")
+		return id, nil, errors.New("the revocation has no values")
 	}
 	plain, err := aead.Open(nil, v.Block[:aead.NonceSize()], v.Block[aead.NonceSize():], nil)
 	if err != nil {
-		return nil, fmt.Errorf("decrypt revocation %s: %w", v.ID(), err)
+		return id, nil, fmt.Errorf("decrypt revocation %s: %w", v.ID(), err)
 	}
+	encoded := plain[copy(id[:], plain):]
 	var values map[string]json.RawMessage
-	if err := json.Unmarshal(plain, &values); err != nil {
-		return nil, err
+	if err := json.Unmarshal(encoded, &values); err != nil {
+		return id, nil, err
 	}
 	for _, f := range e.Fields {
 		if raw, ok := values[f.Name]; ok {
@@ -70,7 +80,7 @@ func (k Key) BlockCells(e *crm.Entity, v Revocation) (cells []crm.Input, _ error
 			}
 		}
 	}
-	return cells, nil
+	return id, cells, nil
 }
 
 // derive returns 32 secret bytes. They differ from every signature, because a signed body is JSON.

@@ -35,7 +35,7 @@ type Revocation struct {
 	Lifted bool            `json:"lifted,omitempty"` // it no longer applies
 
 	OptOut bool   `json:"opt_out,omitempty"` // it restricts contact with a person, instead of access
-	Block  []byte `json:"block,omitempty"`   // the encrypted values of a record that must exist; see Key.Block
+	Block  []byte `json:"block,omitempty"`   // the encrypted ID and values of a record that must exist; see Key.Block
 
 	Address crm.RecordID `json:"address,omitzero"` // of a deleted user; see AddressID
 	Role    string       `json:"role,omitempty"`   // of a permission, which the backup may lack
