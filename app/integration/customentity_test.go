@@ -22,5 +22,6 @@ func TestCustomEntity_SalesAndServiceCanCreateRecords(t *testing.T) {
 			t.Errorf("%s creates a machine: got %v, want success to be %v", role, err, want)
 		}
 	}
+	hq.WantColumn(t, "permission", `entity == "machine"`, "import", "none", "none")
 	hq.WantCount(t, "permission", `entity == "tariff"`, 0)
 }

@@ -175,7 +175,7 @@ var customEntityRoles = []string{"sales", "service"}
 
 // GrantNewEntities returns the ops that give customEntityRoles a permission for each entity of business data that is in
 // next but not in current. A role can then create and edit the records that its default permission lets it read, and
-// delete its own. current must have all permissions.
+// delete its own. Its other levels stay those of the default. current must have all permissions.
 func GrantNewEntities(current, next *crm.Schema) (ops []crm.Op) {
 	for _, p := range current.Permissions {
 		level := func(f crm.FieldID) string { return cmp.Or(p.Value(f).Str(), "none") }
@@ -186,8 +186,11 @@ func GrantNewEntities(current, next *crm.Schema) (ops []crm.Op) {
 		}
 		levels := []string{read, read, read, "own", level(crm.PermissionExport), level(crm.PermissionReveal)}
 		for _, e := range next.Entities {
-			if e.Scope == crm.ScopeTerritory && current.Entity(e.Name) == nil {
-				ops = append(ops, permissionOp(role, e.Name, levels))
+			if e.Scope == crm.ScopeTerritory && current.EntityByID(e.ID) == nil {
+				op := permissionOp(role, e.Name, levels)
+				i := slices.IndexFunc(op.Cells, func(c crm.Input) bool { return c.Field == crm.PermissionImport })
+				op.Cells[i].Value = crm.ChoiceValue(level(crm.PermissionImport))
+				ops = append(ops, op)
 			}
 		}
 	}
