@@ -79,6 +79,7 @@ func (s SchemaEditor) planAndCommit(ctx context.Context, c *app.Call, spec schem
 	out := api.SchemaChangeResult{DryRun: dryRun}
 	var p *schemadiff.Plan
 	var retired []api.DependencyTarget
+	changesPrivileges := false
 	err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
 		out.Version = rd.Schema().Version
 		if p, err = schemadiff.New(rd.Schema(), spec); err != nil {
@@ -98,7 +99,7 @@ func (s SchemaEditor) planAndCommit(ctx context.Context, c *app.Call, spec schem
 			}
 		}
 		if grants := catalog.GrantNewEntities(rd.Schema(), p.Schema); s.Grant && !rd.Restricted() && len(grants) > 0 {
-			p.Steps = append(p.Steps, grants)
+			p.Steps, changesPrivileges = append(p.Steps, grants), true
 		}
 		return app.SetDefinitionVersions(rd.Reader, p.Steps)
 	})
@@ -110,6 +111,11 @@ func (s SchemaEditor) planAndCommit(ctx context.Context, c *app.Call, spec schem
 	}
 	if out.Dependents, err = s.Sources.Find(ctx, c, retired...); dryRun || err != nil {
 		return out, err
+	}
+	if changesPrivileges { // before the first step, because a repeated request would find no new entity to grant
+		if err := c.RequireRecentSession(c.App.Now()); err != nil {
+			return out, err
+		}
 	}
 	for i, ops := range p.Steps {
 		if _, err := c.Commit(ctx, crm.Request{Intent: "schema.apply", Ops: ops, Result: crm.Result{HasMoreEdits: i+1 < len(p.Steps)}}); err != nil {

@@ -536,12 +536,15 @@ func TestSignIn_StepUpForPermissionChanges(t *testing.T) {
 		{"POST", "/api/v1/user", `{"name":"Eve","email":"eve@example.com","roles":["admin"]}`},
 		{"POST", "/api/v1/service_account", `{"name":"back-door","roles":["admin"],"token_hash":"x","until":"` + until + `"}`},
 		{"POST", "/api/v1/permission", `{"role":"sales","entity":"lead","read":"all"}`},
+		{"POST", "/api/v1/schema", `{"entities":[{"name":"machine"}]}`},
 		{"DELETE", "/api/v1/user/" + s.ana, ""},
 		{"POST", "/api/v1/jobs/1/start", `{"entity":"account"}`}, {"POST", "/api/v1/jobs/1/retry", ""}, {"POST", "/api/v1/jobs/1/undo", ""},
 	} {
 		browser.want(t, attempt[0], attempt[1], attempt[2], 403, "step_up_required")
 	}
 	browser.want(t, "POST", "/api/v1/session/confirm", `{"password":"`+testPassword+`"}`, 200, "")
+	browser.want(t, "POST", "/api/v1/schema", `{"entities":[{"name":"machine"}]}`, 200, "")
+	browser.want(t, "GET", "/api/v1/permission?filter=entity%3D%3D%22machine%22", "", 200, `"service"`)
 	browser.want(t, "PATCH", "/api/v1/user/"+s.ana, `{"roles":["sales"]}`, 200, "")
 	s.advance(app.RecentLoginWindow)
 	browser.want(t, "POST", "/api/v1/undo", `{}`, 403, "step_up_required")
