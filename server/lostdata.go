@@ -29,7 +29,7 @@ import (
 type offerHeader struct {
 	Sum      [sha256.Size]byte // of the encoded copies
 	Size     uint32            // in bytes
-	Timeline uint64            // the client's
+	Timeline uint64            // the client's, or 0 if it has more copies, so that the offer cannot finish its recovery
 }
 
 const (
@@ -81,7 +81,11 @@ func (o offerSender) Run(ctx context.Context) error {
 		}
 		offered, offeredAt, offeredTo = copies, now, upstream
 		interval = min(max(2*interval, offerInterval), maxOfferInterval)
-		if err := o.send(ctx, timeline, lostdata.FitOffer(copies)); err != nil {
+		fitting := lostdata.FitOffer(copies)
+		if len(fitting) < len(copies) {
+			timeline = 0
+		}
+		if err := o.send(ctx, timeline, fitting); err != nil {
 			o.node.log().Debug("failed to offer the copies of lost records", "error", err)
 		}
 	}
