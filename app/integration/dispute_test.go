@@ -316,6 +316,32 @@ func TestDispute_MovedAccountOffersOnlyPermittedActions(t *testing.T) {
 	}
 }
 
+func TestDispute_AppliedWorkKeepsItsAuthor(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	ivo, eva := addColleague(t, hq, branch, "ivo", "sales"), addColleague(t, hq, branch, "eva", "sales")
+	account := ivo.add(t, "account", api.Fields{"name": "Marram"})
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	order := ivo.add(t, "order", api.Fields{"account": account, "order_date": "2026-12-01", "currency": "EUR"})
+	ivo.add(t, "order_line", api.Fields{"order": order, "description": "Rope", "quantity": "2", "unit_price": "10 EUR"})
+	ivo.add(t, "activity", api.Fields{"kind": "task", "subject": "Call", "at": "2026-12-01T09:00:00Z", "account": account})
+	eva.add(t, "contact", api.Fields{"account": account, "last_name": "Osprey"})
+	hq.Patch(t, "account", account, api.Fields{"territory": "headoffice"})
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	hq.Patch(t, "user", eva.id, api.Fields{"site": "hq"}) // the branch can no longer write in this name
+	must(t, decideDispute(t, hq.Client, openDisputes(t, hq.Client, 1)[0], "apply"))
+	for entity, isKept := range map[string]bool{"order": true, "order_line": true, "activity": false, "contact": false} {
+		hq.WantCount(t, entity, `updated_by != "ivo@example.com" && updated_by != "eva@example.com"`, 1)
+		if isKept {
+			hq.WantColumn(t, entity, "", "created_by", "ivo@example.com")
+		} else {
+			hq.WantCount(t, entity, `created_by == "ivo@example.com" || created_by == "eva@example.com"`, 0)
+		}
+	}
+}
+
 func TestDispute_IsNotAppliedInPartForLackOfPermission(t *testing.T) {
 	t.Parallel()
 	hq, branch := servertest.NewPair(t)

@@ -93,6 +93,7 @@ var steps = []struct {
 	{recordFormerEmails, []string{"user"}},
 	{clearSuccessors, []string{"user"}},
 	{assignOwners, nil},
+	{keepHeldAuthors, nil},
 	{redirectInbound, []string{"activity"}},
 	{updateLetterheads, []string{"letterhead"}},
 	{snapshotIssued, documentEntities},
