@@ -39,8 +39,8 @@ type FollowUp func(a *App, c Caller, rd, unscoped *store.Reader, req *crm.Reques
 // Write builds an edit from data at the given consistency level and commits it. The steps are, in order:
 //
 //  1. lease: an offline branch accepts edits only for a limited time;
-//  2. permissions, before any value is examined, so that an error reveals no hidden data; then the [Hook] and
-//     the [FollowUp];
+//  2. permissions, before any value is examined, so that an error reveals no hidden data; then the accounts of
+//     new documents, the [Hook] and the [FollowUp];
 //  3. step-up authentication, if the edit changes privileges;
 //  4. the default territory, inherited values, validators and normalizers, the check of entered document
 //     numbers, and the limits on attachments;
@@ -175,6 +175,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 			return err
 		}
 		if err := cmp.Or(requireErasurePlan(c, req.Ops), requireMembershipOperation(c, req.Ops)); err != nil {
+			return err
+		}
+		if err := addCustomers(rd, unscoped, &req); err != nil {
 			return err
 		}
 		if c.EntersValues {

@@ -216,7 +216,12 @@ func (p *Person) addPersonalAccounts(v Records) error {
 		if err != nil {
 			return err
 		}
-		if account.Record == nil || dedupe.NormalizePersonName(trimmedText(account, field.Name)) != dedupe.NameOf(contact.Entity, r) {
+		if account.Record == nil {
+			continue
+		}
+		name := trimmedText(account, field.Name)
+		isEmail := name != "" && name == contact.Text(field.Email) // the title of a contact without a name
+		if !isEmail && dedupe.NormalizePersonName(name) != dedupe.NameOf(contact.Entity, r) {
 			continue
 		}
 		isOnlyContact := true

@@ -54,7 +54,7 @@ func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []RecordRef, error) {
 
 	values := copyFields(lead, c.Lead, account, accountFieldNames, notForAccount)
 	if values.get(account, field.Name).IsNull() {
-		values.set(account, field.Name, crm.TextValue(c.personName(lead)))
+		values.set(account, field.Name, crm.TextValue(personName(lead.Row(c.Lead))))
 	}
 	if c.Territory != "" && c.Account == nil {
 		values.set(account, field.Territory, crm.TextValue(c.Territory))
@@ -114,7 +114,7 @@ func (c *Conversion) opportunityValues(lead, opportunity *crm.Entity, targets []
 	for _, name := range []string{field.LeadSource, field.Campaign, field.Owner} {
 		values.set(opportunity, name, lead.Row(c.Lead).Value(name))
 	}
-	name := cmp.Or(lead.Row(c.Lead).Value(field.Company).String(), c.personName(lead))
+	name := cmp.Or(lead.Row(c.Lead).Value(field.Company).String(), personName(lead.Row(c.Lead)))
 	if c.Account != nil {
 		name = cmp.Or(targets[0].Entity.TitleOf(c.Account), name)
 	}
@@ -129,9 +129,8 @@ func (c *Conversion) opportunityValues(lead, opportunity *crm.Entity, targets []
 	return values
 }
 
-// personName returns the lead's name, or else their email address.
-func (c *Conversion) personName(lead *crm.Entity) string {
-	row := lead.Row(c.Lead)
+// personName returns the name of a lead or contact, or else their email address.
+func personName(row crm.Row) string {
 	name := row.Value(field.FirstName).String() + " " + row.Value(field.LastName).String()
 	return cmp.Or(strings.TrimSpace(name), row.Value(field.Email).String())
 }

@@ -31,7 +31,9 @@ function ConvertDialog({ lead, onClose }: { lead: Item; onClose: () => void }) {
   });
   const [account, setAccount] = useState("");
   const [contact, setContact] = useState("");
-  const [opportunityName, setOpportunityName] = useState(String(lead.company ?? ""));
+  const [opportunityName, setOpportunityName] = useState(
+    String(lead.company ?? [lead.first_name, lead.last_name].filter(Boolean).join(" ")),
+  );
   const convert = useMutation({
     mutationFn: async () => {
       if (matches.isPending) {

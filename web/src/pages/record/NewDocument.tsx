@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Button, Group, Paper, Skeleton, Stack, Text, Title } from "@mantine/core";
 import { useNavigate, useRouterState, useSearch } from "@tanstack/react-router";
-import { type KeyboardEvent, useEffect, useEffectEvent, useState } from "react";
+import { type KeyboardEvent, useEffect, useEffectEvent, useRef, useState } from "react";
 import { api } from "../../api/client";
 import { fetchItem, queryClient, useCompanyCurrency, useEntity, useSchema } from "../../api/hooks";
 import { createdKey, mutate, newID, type Op } from "../../api/records";
@@ -72,7 +72,11 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
   const requiredCustomFieldNames = entity.fields
     .filter((f) => f.required && f.id > 1000 && !f.read_only && !f.retired)
     .map((f) => f.name);
-  const fields = fieldsNamed(entity, [...formFieldNames, ...requiredCustomFieldNames]);
+  // The server gives a contact without an account a personal one.
+  const hasContact = Boolean("contact" in draft.typed ? draft.typed.contact : prefill.contact);
+  const fields = fieldsNamed(entity, [...formFieldNames, ...requiredCustomFieldNames]).map((f) =>
+    f.name === "account" && hasContact ? { ...f, required: false } : f,
+  );
   const addressFields = fieldsNamed(entity, addressFieldNames);
   const hiddenFields = fieldsNamed(entity, ["price_book", "opportunity"]);
   const allFields = [...fields, ...addressFields, ...hiddenFields];
@@ -111,10 +115,20 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
     for (const f of allFields.filter((f) => account && accountFieldNames.includes(f.name)))
       draft.type(f, toInputValue(f, account?.[f.name] ?? defaults[f.name]), newID());
   };
+  const hasAccount = useRef(false);
+  hasAccount.current = Boolean(typed.account);
+  // copyFromContact chooses the account of a contact, unless the user has chosen one.
+  const copyFromContact = async (contactID: string) => {
+    const account = (await fetchItem("contact", contactID).catch(() => undefined))?.account as RecordRef | undefined;
+    if (!account?.id || hasAccount.current) return;
+    for (const f of fieldsNamed(entity, ["account"])) draft.type(f, toInputValue(f, account), newID());
+    await copyFromAccount(account.id);
+  };
   const onFieldChange = (field: Field, value: InputValue) => {
     draft.type(field, value, newID());
-    const accountID = field.name === "account" && (value as { id: string } | null)?.id;
-    if (accountID) copyFromAccount(accountID);
+    const linkedID = (value as { id: string } | null)?.id;
+    if (linkedID && field.name === "account") copyFromAccount(linkedID);
+    if (linkedID && field.name === "contact") copyFromContact(linkedID);
   };
   // copyFromOpportunity copies the lines of an opportunity. One without lines becomes a single line.
   const copyFromOpportunity = async (opportunityID: string) => {
@@ -135,13 +149,16 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
     );
     if (amount?.currency) for (const f of fieldsNamed(entity, ["currency"])) draft.type(f, amount.currency, newID());
   };
-  // A form that was opened from an account or an opportunity starts with its values, unless there is a draft.
-  const [copying, setCopying] = useState(() => !draft.etag && Boolean(prefill.account ?? prefill.opportunity));
+  // A form that was opened from a customer or an opportunity starts with its values, unless there is a draft.
+  const [copying, setCopying] = useState(
+    () => !draft.etag && Boolean(prefill.account ?? prefill.contact ?? prefill.opportunity),
+  );
   const copyPrefill = useEffectEvent(async () => {
-    const [accountID, opportunityID] = [prefill.account, prefill.opportunity].map(
+    const [accountID, contactID, opportunityID] = [prefill.account, prefill.contact, prefill.opportunity].map(
       (ref) => (ref as RecordRef | undefined)?.id,
     );
     if (accountID) await copyFromAccount(accountID);
+    else if (contactID) await copyFromContact(contactID);
     if (opportunityID && editor.sheet.rows.length === 0)
       await copyFromOpportunity(opportunityID).catch(editor.showError);
     setCopying(false);

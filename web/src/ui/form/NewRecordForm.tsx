@@ -143,7 +143,9 @@ export function NewRecordForm({
   const save = async (event: SyntheticEvent, onSaved = onCreated) => {
     event.preventDefault();
     event.stopPropagation(); // the form may have been opened from another form
-    if (showErrors(validateFields(fields, typed)) || saving) return;
+    const hasCustomer = entity.name === "invoice" && typed.contact; // the server finds or creates the account
+    const checked = fields.filter((f) => !(hasCustomer && f.name === "account"));
+    if (showErrors(validateFields(checked, typed)) || saving) return;
     setSaving(true);
     try {
       const filledFields = fields.filter((f) => !isEmpty(typed[f.name] ?? null));
