@@ -253,6 +253,31 @@ func TestOffline_TakenKeyStrandsNoLaterWork(t *testing.T) {
 	hq.WantCount(t, "order_line", `product == "`+product+`"`, 1)
 }
 
+func TestOffline_NewUniqueFieldMergesNoCustomers(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	define := func(field string) {
+		var spec schemadiff.Spec
+		must(t, json.Unmarshal([]byte(`{"entities": [{"name": "account", "fields": [`+field+`]}]}`), &spec))
+		_, err := hq.Client.Schema().Apply(t.Context(), spec, false)
+		must(t, err)
+	}
+	define(`{"name": "berth", "label": "Berth", "kind": "text"}`)
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	branch.Create(t, "account", api.Fields{"name": "Marram", "berth": "B1"})
+	branch.Create(t, "account", api.Fields{"name": "Bilge", "berth": "B1"})
+	define(`{"name": "berth", "unique": true}`)
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+
+	hq.WantCount(t, "account", "", 2)
+	hq.WantColumn(t, "account", `berth == "B1"`, "name", "Marram")
+	if item := openDisputes(t, hq.Client, 1)[0]; item.Kind != "parked" || item.Code != crm.CodeDuplicateKey {
+		t.Errorf("got %+v, want the parked value", item)
+	}
+}
+
 func TestOffline_DocumentKeepsItsTaxBasis(t *testing.T) {
 	t.Parallel()
 	hq, branch := servertest.NewPair(t)

@@ -82,7 +82,7 @@ func (mg *merger) matchKeys() error {
 			continue
 		}
 		e := mg.Schema().EntityByID(op.Entity)
-		matches, err := mg.takenKeys(e, r, op)
+		matches, err := mg.takenKeys(i, e, r, op)
 		if err != nil {
 			return err
 		}
@@ -96,7 +96,7 @@ func (mg *merger) matchKeys() error {
 }
 
 // takenKeys returns the records that have the unique values of the new record r, and removes the optional ones from r.
-func (mg *merger) takenKeys(e *crm.Entity, r *crm.Record, op *crm.Op) (matches []Match, err error) {
+func (mg *merger) takenKeys(i int, e *crm.Entity, r *crm.Record, op *crm.Op) (matches []Match, err error) {
 	_, onlySuggest := mg.env.Matcher.(suggestOnly)
 	for _, c := range op.Cells {
 		f := e.FieldByID(c.Field)
@@ -114,6 +114,14 @@ func (mg *merger) takenKeys(e *crm.Entity, r *crm.Record, op *crm.Op) (matches [
 		if other == nil || other.ID == r.ID || !isImportKey && f.EqualityKey(other.Value(f.ID)) != f.EqualityKey(c.Value) {
 			continue
 		}
+		if isNew, err := mg.isRedefined(e, f); err != nil {
+			return nil, err
+		} else if isNew && !isImportKey { // its author may not have meant the value to identify the record
+			if err := mg.parkTakenKey(i, r, f, op, c, other); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		certain := !onlySuggest && len(matches) == 0 && (isImportKey || f.Required || standsAlone(e))
 		// An import finds the survivor by the merged record's key. Any other key would only prevent an unmerge.
 		if !f.Required && !(isImportKey && certain && other.Territory == r.Territory) {
@@ -124,6 +132,26 @@ func (mg *merger) takenKeys(e *crm.Entity, r *crm.Record, op *crm.Op) (matches [
 		}
 	}
 	return matches, nil
+}
+
+// isRedefined reports whether the definition of f changed after the schema version that the author had.
+func (mg *merger) isRedefined(e *crm.Entity, f *crm.Field) (bool, error) {
+	if !mg.hasOutdatedSchema() {
+		return false, nil
+	}
+	definition, err := mg.record(crm.EntityField, crm.MetadataID(e.ID, f.ID))
+	authorSchema := mg.env.Lineage.Clamp(crm.Version{Rev: mg.m.Schema}, mg.m.Timeline).Rev
+	return definition != nil && definition.Stamp.Rev > authorSchema, err
+}
+
+// parkTakenKey moves a value that holder already has from the new record r to the review queue. A required value stays,
+// so that the uniqueness check sends the whole edit there.
+func (mg *merger) parkTakenKey(i int, r *crm.Record, f *crm.Field, op *crm.Op, in crm.Input, holder *crm.Record) error {
+	if f.Required {
+		return nil
+	}
+	mg.put(r, f.ID, crm.Value{})
+	return mg.handleInvalidValue(i, r, f, op, in, mg.rejectDuplicateKey(r.Entity, f, in.Value, holder.ID))
 }
 
 // standsAlone reports whether the records of e describe a customer, a person or shared data such as a product. Others,
