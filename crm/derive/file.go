@@ -22,7 +22,7 @@ func placeFiles(d *decide.Draft) error {
 		case e.isFile():
 			err = e.placeFile(d, now)
 		case was != nil && leftRoot(was, now):
-			err = e.moveFiles(d, now.Ref())
+			err = e.forEachFile(d, now.Ref(), entity.placeFile)
 		}
 		if err != nil {
 			return err
@@ -60,16 +60,22 @@ func (e entity) placeFile(d *decide.Draft, file *crm.Record) error {
 	return nil
 }
 
-// moveFiles places the attachments of a record, and of the records that were merged into it. survivors are the
-// records through which r was reached.
-func (e entity) moveFiles(d *decide.Draft, r crm.RecordRef, survivors ...crm.RecordID) error {
+// A fileAction changes a record of the entity of files.
+type fileAction func(entity, *decide.Draft, *crm.Record) error
+
+// forEachFile applies an action to the attachments of a record, and of the records that were merged into it. survivors are
+// the records through which r was reached.
+func (e entity) forEachFile(d *decide.Draft, r crm.RecordRef, action fileAction, survivors ...crm.RecordID) error {
 	fileEntity := e.entityNamed(d, "file")
 	if fileEntity.Entity == nil || !fileEntity.isFile() {
 		return nil
 	}
 	for file, err := range d.Before().Having(fileEntity.Entity, fileEntity.Field(field.Record), crm.TextValue(r.ID.String())) {
 		if err == nil {
-			err = fileEntity.placeFile(d, file)
+			file, err = d.Record(file.Entity, file.ID) // the mutation may have attached it to another record
+		}
+		if err == nil {
+			err = action(fileEntity, d, file)
 		}
 		if err != nil {
 			return err
@@ -81,10 +87,18 @@ func (e entity) moveFiles(d *decide.Draft, r crm.RecordRef, survivors ...crm.Rec
 		}
 		id, parseErr := crm.ParseRecordID(merge.Value(crm.MergeRecord).Str())
 		if parseErr == nil && merge.Value(crm.MergeStatus).Str() == crm.StatusMerged && !slices.Contains(survivors, id) {
-			if err := e.moveFiles(d, e.Ref(id), append(survivors, r.ID)...); err != nil {
+			if err := e.forEachFile(d, e.Ref(id), action, append(survivors, r.ID)...); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// attach makes file an attachment of target, if the author's site holds that record. placeFiles then moves it.
+func (e entity) attach(d *decide.Draft, file, target *crm.Record) {
+	if d.Writable(target) {
+		d.Set(file, e.Field(field.Entity).ID, crm.TextValue(entityOf(d, target).Name))
+		d.Set(file, e.Field(field.Record).ID, crm.TextValue(target.ID.String()))
+	}
 }

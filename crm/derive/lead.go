@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -11,7 +12,7 @@ import (
 // personChildren are the entities whose records belong to either a contact or a lead.
 var personChildren = []string{"consent", "campaign_member"}
 
-// followConversions carries the opt-outs and children of a converted lead over to its contact. It runs as a
+// followConversions carries the opt-outs, files and children of a converted lead over to its contact. It runs as a
 // derivation instead of in the conversion's ops, so that it also covers opt-outs and consents that the
 // conversion's author had not seen or that arrive later.
 func followConversions(d *decide.Draft) error {
@@ -21,9 +22,9 @@ func followConversions(d *decide.Draft) error {
 		switch {
 		case now.Deleted:
 		case step.name() == "lead":
-			if err = step.passOptOuts(was, now); err == nil {
-				err = step.passChildren(was, now)
-			}
+			err = cmp.Or(step.passOptOuts(was, now), step.passChildren(was, now), step.passFiles(was, now))
+		case step.isFile() && was == nil:
+			err = step.passLateFile(now)
 		case slices.Contains(personChildren, step.name()) && (was == nil || step.Row(was).Link(field.Lead) != step.Row(now).Link(field.Lead)):
 			err = step.followLead(now)
 		}
@@ -128,6 +129,39 @@ func (step conversionStep) placeChild(child, lead *crm.Record) error {
 	moved, err := step.d.MoveToRootOf(child, person)
 	if moved && err == nil {
 		step.d.Set(child, f.ID, link)
+	}
+	return err
+}
+
+// passFiles attaches the files of a lead to its contact when the lead is converted.
+func (step conversionStep) passFiles(was, lead *crm.Record) error {
+	if was == nil || step.Row(was).Has(field.ConvertedContact) {
+		return nil
+	}
+	contact, err := step.linkedRecord(step.d, lead, field.ConvertedContact)
+	if contact == nil {
+		return err
+	}
+	return step.forEachFile(step.d, lead.Ref(), func(files entity, d *decide.Draft, file *crm.Record) error {
+		files.attach(d, file, contact)
+		return nil
+	})
+}
+
+// passLateFile attaches a new file of a lead to the lead's contact if the author's node did not have the conversion.
+func (step conversionStep) passLateFile(file *crm.Record) error {
+	leads := step.entityNamed(step.d, "lead")
+	id, parseErr := crm.ParseRecordID(step.Row(file).Text(field.Record))
+	if leads.Entity == nil || step.Row(file).Text(field.Entity) != leads.Name || parseErr != nil {
+		return nil
+	}
+	lead, err := step.d.Record(leads.ID, id)
+	if conversion := leads.Row(lead).Cell(field.ConvertedContact); conversion == nil || step.d.Saw(conversion.Stamp) {
+		return err
+	}
+	contact, err := leads.linkedRecord(step.d, lead, field.ConvertedContact)
+	if contact != nil {
+		step.attach(step.d, file, contact)
 	}
 	return err
 }

@@ -1,0 +1,35 @@
+package derive_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+const convertLead = "fill contact/new last_name=L title=Clerk account=acme; fill lead/l converted_account=acme converted_contact=new"
+
+// concurrently makes each edit at a branch that has seen none of the others, and passes the result to check. It does so in
+// the listed order and in reverse. The outcome is that of the last edit.
+func concurrently(t *testing.T, edits []string, check func(*fixture, crm.Outcome)) {
+	for range 2 {
+		fx := newFixture(t)
+		fx.mustAccept(fx.do("create lead/l last_name=L title=Clerk", "create contact/old last_name=L title=Owner account=acme"))
+		fx.versioned, fx.site = true, "york"
+		seen := fx.headRev()
+		var out crm.Outcome
+		for i, edit := range edits {
+			out = fx.decide(crm.NodeID(2+i), seen, fx.opsOf(edit)...)
+		}
+		check(fx, out)
+		slices.Reverse(edits)
+	}
+}
+
+func TestBusiness_FilesFollowAConvertedLead(t *testing.T) {
+	upload := "create file/f name=spec.txt size=1 entity=lead record=" + idOf("lead/l").String()
+	concurrently(t, []string{upload, convertLead}, func(fx *fixture, out crm.Outcome) {
+		fx.mustAccept(out)
+		fx.want("file/f", "entity=contact", "record="+idOf("contact/new").String(), "account="+idOf("account/acme").String())
+	})
+}
