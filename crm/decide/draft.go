@@ -151,3 +151,16 @@ func (dr *Draft) MoveToRootOf(r, target *crm.Record) (bool, error) {
 
 // Refuse returns the error that rejects the Mutation.
 func (dr *Draft) Refuse(reason *crm.Error) error { return &rejection{reason: *reason} }
+
+// ReportUnapplied keeps a value that was meant for the field f of r as the losing side of a conflict.
+func (dr *Draft) ReportUnapplied(r *crm.Record, f *crm.Field, lost crm.Cell, message string) {
+	var kept crm.Cell
+	if c := r.Cell(f.ID); c != nil {
+		kept = *c
+	}
+	d := dr.d
+	item := d.newFieldReview("conflict", -1, d.Schema().EntityByID(r.Entity), r, f, &crm.Op{Entity: r.Entity, Record: r.ID})
+	d.completeReview(item, crm.CodeConflict, message, conflictSide(f, kept.Value, kept.Stamp), conflictSide(f, lost.Value, lost.Stamp))
+	d.setLoser(item, lost.Stamp)
+	d.raiseOutcome(crm.Merged, "", "")
+}

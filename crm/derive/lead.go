@@ -22,7 +22,8 @@ func followConversions(d *decide.Draft) error {
 		switch {
 		case now.Deleted:
 		case step.name() == "lead":
-			err = cmp.Or(step.passOptOuts(was, now), step.passChildren(was, now), step.passFiles(was, now))
+			err = cmp.Or(step.passOptOuts(was, now), step.passChildren(was, now), step.passFiles(was, now),
+				step.passLateValues(was, now, LeadToContact), step.passLateValues(was, now, LeadToAccount))
 		case step.isFile() && was == nil:
 			err = step.passLateFile(now)
 		case slices.Contains(personChildren, step.name()) && (was == nil || step.Row(was).Link(field.Lead) != step.Row(now).Link(field.Lead)):

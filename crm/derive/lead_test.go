@@ -33,3 +33,20 @@ func TestBusiness_FilesFollowAConvertedLead(t *testing.T) {
 		fx.want("file/f", "entity=contact", "record="+idOf("contact/new").String(), "account="+idOf("account/acme").String())
 	})
 }
+
+func TestBusiness_LateEditOfALeadReachesItsNewContact(t *testing.T) {
+	concurrently(t, []string{"edit lead/l title=Buyer email=l@x.example", convertLead}, func(fx *fixture, out crm.Outcome) {
+		fx.mustAccept(out)
+		fx.want("contact/new", "title=Buyer", "email=l@x.example")
+	})
+}
+
+func TestBusiness_LateEditOfALeadConflictsWithAnExistingContact(t *testing.T) {
+	edits := []string{"edit lead/l title=Buyer", "fill lead/l converted_account=acme converted_contact=old"}
+	concurrently(t, edits, func(fx *fixture, out crm.Outcome) {
+		if out.Kind != crm.Merged {
+			t.Errorf("got %v %s, want a conflict", out.Kind, out.Message)
+		}
+		fx.want("contact/old", "title=Owner")
+	})
+}

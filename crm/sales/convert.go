@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
@@ -29,16 +30,6 @@ type RecordRef struct {
 	ID     crm.RecordID
 }
 
-// Lead fields that map to a differently named field, and lead fields that are not copied to the contact or
-// to the account.
-var (
-	accountFieldNames = map[string]string{field.Company: field.Name, field.Address: field.BillingAddress}
-	contactFieldNames = map[string]string{field.Address: field.MailingAddress}
-	notForContact     = []string{field.ExternalID, field.Status, field.Territory, field.Rating}
-	notForAccount     = []string{field.Email, field.OtherEmails, field.OtherPhones, field.Description, field.Tags,
-		field.ExternalID, field.Status, field.Territory}
-)
-
 // Ops returns the ops that convert the lead, and the resulting account, contact and optional opportunity.
 // In existing records, only empty fields are filled, and a contact gains the lead's addresses and numbers.
 // The caller must set BaseVersion on the ops. The error
@@ -52,7 +43,7 @@ func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []RecordRef, error) {
 	targets := []RecordRef{{account, c.id(account, c.Account)}, {contact, c.id(contact, c.Contact)}}
 	accountLink := crm.LinkValue(targets[0].ID)
 
-	values := copyFields(lead, c.Lead, account, accountFieldNames, notForAccount)
+	values := copyFields(lead, c.Lead, account, derive.LeadToAccount.Renamed, derive.LeadToAccount.Skipped)
 	if values.get(account, field.Name).IsNull() {
 		values.set(account, field.Name, crm.TextValue(personName(lead.Row(c.Lead))))
 	}
@@ -61,7 +52,7 @@ func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []RecordRef, error) {
 	}
 	ops := appendFillOp(nil, targets[0], c.Account, values)
 
-	values = copyFields(lead, c.Lead, contact, contactFieldNames, notForContact)
+	values = copyFields(lead, c.Lead, contact, derive.LeadToContact.Renamed, derive.LeadToContact.Skipped)
 	values.set(contact, field.Account, accountLink)
 	values.keepContactDetails(contact.Row(c.Contact))
 	ops = appendFillOp(ops, targets[1], c.Contact, values)
