@@ -8,6 +8,8 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/invariant"
 )
 
@@ -68,7 +70,16 @@ func relatedRecord(rd *app.Reader, entity, id string) (out api.RelatedRecord, ok
 	if rec == nil || err != nil {
 		return out, false, err
 	}
-	return api.RelatedRecord{Entity: entity, Record: id, Title: e.TitleOf(rec), Deleted: rec.Deleted}, true, nil
+	row := e.Row(rec)
+	out = api.RelatedRecord{Entity: entity, Record: id, Title: row.Title(), Deleted: rec.Deleted}
+	if strings.HasSuffix(entity, "_line") && row.Has(field.Product) && !row.Has(field.Description) {
+		product, err := rd.Title(catalog.Product, row.Link(field.Product))
+		if err != nil {
+			return out, false, err
+		}
+		out.Title = strings.TrimSpace(out.Title + " " + product)
+	}
+	return out, true, nil
 }
 
 // planRemedy returns the edits that apply a remedy and close the item.
