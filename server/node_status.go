@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/monitor"
@@ -202,7 +203,11 @@ func (n *Node) report(ctx context.Context) (api.NodeReport, error) {
 		}
 	}
 	report.Requests = n.prober.RequestRate()
-	report.DiskFree, report.Latency = n.health.disk.State().Free, n.health.latency.Latency()
+	report.Latency = n.health.latency.Latency()
+	// A failed write reports a full disk before the next probe does, so the probe's figure could contradict it.
+	if report.DiskFree, _, err = platform.DiskSpace(n.settings.Dir); err != nil {
+		report.DiskFree = n.health.disk.State().Free
+	}
 	err = filepath.WalkDir(n.settings.Dir, func(_ string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
 			if info, statErr := d.Info(); statErr == nil {
