@@ -152,7 +152,7 @@ func (t *typesetter) wrap(spans []span, width float64) (lines []line) {
 		// A box in place of a character could make a name or an address wrong.
 		if r, found := t.metrics.FirstMissing(s.text, s.style.Weight); found && t.err == nil {
 			t.err = app.Invalid("pdf_fonts", "no font on this node has the character %#U; "+
-				"ask an administrator to install a font package such as fonts-noto-cjk, or to set pdf_fonts, and to restart the node", r)
+				"ask an administrator to install fonts-noto-core or fonts-noto-cjk and restart the node, or to set pdf_fonts and reload it", r)
 		}
 		text, advances = append(text, s.text...), append(advances, t.metrics.Advances(s.text, s.style.Style)...)
 		styles = append(styles, slices.Repeat([]style{s.style}, len(s.text))...)

@@ -33,7 +33,7 @@ const messages = (): Record<string, string> => ({
   exempt_taxed: i18n.t("The customer is exempt from tax, but tax is charged."),
   exchange_rate: i18n.t("There is no exchange rate to show the tax in your company’s currency."),
   font: i18n.t(
-    "The PDF needs a font that is not installed on the server. Ask an administrator to install a package such as fonts-noto-cjk and to restart the server.",
+    "The PDF needs a font that is not installed on the server. Ask an administrator to install a package such as fonts-noto-core or fonts-noto-cjk and to restart the server.",
   ),
 });
 
