@@ -14,9 +14,13 @@ import classes from "./insights.module.css";
 import { sourceOf } from "./source";
 
 // Analysis shows the result of useAnalysis and how fresh it is, or why there is no result.
-export function Analysis<T>(props: { query: UseQueryResult<WithRevision<T>>; children: (result: T) => ReactNode }) {
+export function Analysis<T>(props: {
+  query: UseQueryResult<WithRevision<T>>;
+  alternative?: ReactNode; // what to use if the data gives no result
+  children: (result: T) => ReactNode;
+}) {
   const { data, error, isPlaceholderData } = props.query;
-  if (error) return <AnalysisError error={error} />;
+  if (error) return <AnalysisError error={error} alternative={props.alternative} />;
   if (!data) return <RowsSkeleton rows={6} />;
   const basis = data.data as Basis;
   return (
@@ -39,7 +43,7 @@ const MissingRates = ({ of: { missing_rates: missing = [] } }: { of: Basis }) =>
 );
 
 // AnalysisError shows too little data, or a fit that did not converge, as an answer instead of a failure.
-export function AnalysisError({ error }: { error: Error }) {
+export function AnalysisError({ error, alternative }: { error: Error; alternative?: ReactNode }) {
   const titles: Record<string, string> = {
     insufficient_data: i18n.t("Not enough data"),
     not_converged: i18n.t("No reliable result"),
@@ -49,7 +53,11 @@ export function AnalysisError({ error }: { error: Error }) {
   const reason = serverText(error.detail.replace("not enough data: ", ""));
   const nextStep = i18n.t("Add more records, or widen the filter or the period.");
   const hint = `${reason.charAt(0).toUpperCase()}${reason.slice(1)}. ${nextStep}`;
-  return <EmptyState icon="trend" title={title} hint={hint} />;
+  return (
+    <EmptyState icon="trend" title={title} hint={hint}>
+      {alternative}
+    </EmptyState>
+  );
 }
 
 // Settings is the row of inputs above a result.

@@ -1,7 +1,9 @@
 import { i18n } from "@lingui/core";
 import { Text } from "@mantine/core";
 import { useEntity } from "../../api/hooks";
+import { useDashboards } from "../../api/reports";
 import type { Api } from "../../api/types";
+import { AnchorLink } from "../../ui/links";
 import { Panel } from "../../ui/Panel";
 import { bucketLabel } from "../../ui/report/buckets";
 import { DrillDownLink } from "../../ui/report/ReportTable";
@@ -40,7 +42,7 @@ export default function ForecastTab() {
           </>
         )}
       </Settings>
-      <Analysis query={query}>
+      <Analysis query={query} alternative={<WeightedForecastLink />}>
         {(f) => (
           <>
             <Overview title={measures[f.measure]} f={f} />
@@ -52,6 +54,17 @@ export default function ForecastTab() {
         )}
       </Analysis>
     </>
+  );
+}
+
+// WeightedForecastLink leads to the forecast that needs no sales history.
+function WeightedForecastLink() {
+  const id = useDashboards().data?.find((d) => d.name === "Sales")?.id;
+  if (!useEntity("opportunity") || !id) return null;
+  return (
+    <AnchorLink to="/dashboards/$id" params={{ id }} size="sm" underline="always">
+      {i18n.t("See the forecast from open opportunities")}
+    </AnchorLink>
   );
 }
 
