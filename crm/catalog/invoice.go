@@ -3,7 +3,7 @@ package catalog
 import "github.com/tradepost-crm/tradepost/crm"
 
 // invoice is a bill to a customer. Package derive computes its balance from its payments and credit notes,
-// if any.
+// and from its opening amounts, which are what had been settled elsewhere.
 func invoice() *crm.Entity {
 	return &crm.Entity{ID: Invoice, Name: "invoice", Label: "Invoice", Plural: "Invoices",
 		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
@@ -35,6 +35,8 @@ func invoice() *crm.Entity {
 			importedFlag(), importedTotal(), snapshot(), otherTax(),
 			text(171, "issued_territory", "Territory at issue", lookup(crm.LookupTerritory), maxBytes(40), derived),
 			text(172, "issued_rate", "Exchange rate at issue", maxBytes(80), derived), // a money.FixedRate
+			money(173, "opening_paid", "Opening amount paid", derived),
+			money(174, "opening_credited", "Opening amount credited", derived),
 		)}
 }
 

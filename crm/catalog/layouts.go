@@ -101,7 +101,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		header: "account total balance invoice_date due_date",
 		create: "account contact invoice_date payment_terms currency",
 		page: `Invoice: number account contact order status invoice_date due_date payment_terms purchase_order owner description
-			Payment: payment_status paid credited balance issued_territory issued_rate
+			Payment: payment_status paid credited balance opening_paid opening_credited issued_territory issued_rate
 			` + addressesSection + "\n" + amountsSection},
 	CreditNote: {
 		list:   "number invoice status credit_date reason total",

@@ -25,6 +25,6 @@ func payment() *crm.Entity {
 			encrypted(26, "card_tail", "Last 4 digits", maxBytes(4), alias("Last four")),
 			link(73, "account", "Account", "account", alias("AccountId", "AccountName",
 				"Customer", "CustomerID", "customerNumber", "Customer name", "Company", "Company name")),
-			yesNo(170, "historical", "Historical"), // it paid an invoice in another system, so it does not reduce the balance
+			yesNo(170, "historical", "Historical"), // it was recorded in another system, and the opening balances include it
 		}}
 }

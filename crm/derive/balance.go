@@ -98,12 +98,24 @@ func updateBalances(d *decide.Draft) error {
 	return nil
 }
 
-// updateBalance sets an invoice's balance fields. While the invoice has no payments or credit notes,
-// entered values are kept. Entered paid and credited amounts count toward the balance; if the balance is
-// entered, nothing is derived, and if the payment status is entered, only the balance.
+// updateBalance sets an invoice's balance fields and opening amounts. While the invoice has no payments or credit notes,
+// entered values are kept: if the balance is entered, nothing is derived, and if the payment status is entered, only the
+// balance.
 func updateBalance(d *decide.Draft, item *recomputeItem) error {
 	r, err := item.loadLive(d)
 	if r == nil || err != nil {
+		return err
+	}
+	docs, err := item.e.settlementsOf(d, r)
+	if err != nil {
+		return err
+	}
+	transactions := len(docs.payments) + len(docs.creditNotes)
+	if transactions > MaxLines && item.newChildren > 0 {
+		return d.Refuse(tooManyError(item.e, transactions, "payments and credit notes"))
+	}
+	start, err := item.e.updateOpening(d, r, docs)
+	if err != nil {
 		return err
 	}
 	b := BalanceInput{
@@ -111,35 +123,11 @@ func updateBalance(d *decide.Draft, item *recomputeItem) error {
 		Total:    item.e.value(r, field.Total),
 		Void:     item.e.value(r, field.Status).Str() == "void",
 	}
-	payment, creditNote := item.e.entityNamed(d, "payment"), item.e.entityNamed(d, "credit_note")
-	for p, err := range item.e.children(d, r.ID, "payment") {
-		if err != nil {
-			return err
-		}
-		b.Payments = append(b.Payments, payment.value(p, field.Amount))
-	}
-	for c, err := range item.e.children(d, r.ID, "credit_note") {
-		if err != nil {
-			return err
-		}
-		if creditNote.value(c, field.Status).Str() == "issued" {
-			b.Credits = append(b.Credits, creditNote.value(c, field.Total))
-		}
-	}
-	transactions := len(b.Payments) + len(b.Credits)
-	if transactions > MaxLines && item.newChildren > 0 {
-		return d.Refuse(tooManyError(item.e, transactions, "payments and credit notes"))
-	}
-	entered := func(name string) bool { return transactions == 0 && item.e.hasEnteredValue(r, name) }
 	if transactions == 0 && b.Total.IsNull() && !item.e.anyDerived(r, balanceFields) {
 		return nil
 	}
-	if entered(field.Paid) {
-		b.Payments = []crm.Value{item.e.value(r, field.Paid)}
-	}
-	if entered(field.Credited) {
-		b.Credits = []crm.Value{item.e.value(r, field.Credited)}
-	}
+	b.Payments, b.Credits = start.with(docs)
+	entered := func(name string) bool { return transactions == 0 && item.e.hasEnteredValue(r, name) }
 	var result Balance
 	if !entered(field.Balance) {
 		if result, err = b.Balance(); err != nil {

@@ -344,7 +344,7 @@ func TestBusiness_EnteredPaidAmount(t *testing.T) {
 	fx.mustAccept(fx.do("edit invoice/i payment_status=settled"))
 	fx.want("invoice/i", "paid=60_EUR", "balance=0.00_EUR", "payment_status=settled")
 	fx.mustAccept(fx.do("create payment/p invoice=i payment_date=2026-01-07 amount=50_EUR"))
-	fx.want("invoice/i", "paid=50.00_EUR", "balance=150.00_EUR", "payment_status=partly_paid")
+	fx.want("invoice/i", "paid=250.00_EUR", "balance=-50.00_EUR", "payment_status=settled")
 }
 
 // A custom entity with a built-in name is not treated as the built-in entity.

@@ -163,7 +163,7 @@ func (s *recomputeSet) addInvoiceOf(d *decide.Draft, e entity, was, now *crm.Rec
 	case e.Row(was).Link(field.Invoice) != id:
 		s.add(e.Row(was).Link(field.Invoice), invoices, 0)
 		s.add(id, invoices, 1)
-	case e.fieldsChanged(was, now, []string{field.Amount}):
+	case e.fieldsChanged(was, now, []string{field.Amount}), !e.Row(was).Value(field.Historical).Equal(e.Row(now).Value(field.Historical)):
 		s.add(id, invoices, 0)
 	}
 }

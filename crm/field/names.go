@@ -279,6 +279,8 @@ const (
 	OldTokenHash         = "old_token_hash"
 	OldUntil             = "old_until"
 	Only                 = "only"
+	OpeningCredited      = "opening_credited"
+	OpeningPaid          = "opening_paid"
 	Opportunity          = "opportunity"
 	Ops                  = "ops"
 	Order                = "order"

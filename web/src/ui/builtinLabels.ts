@@ -527,6 +527,8 @@ export function builtinLabels() {
   i18n.t({ id: "label/Objects", message: "Objects" });
   i18n.t({ id: "label/Offer in the customer portal", message: "Offer in the customer portal" });
   i18n.t({ id: "label/Offline time limit (hours)", message: "Offline time limit (hours)" });
+  i18n.t({ id: "label/Opening amount credited", message: "Opening amount credited" });
+  i18n.t({ id: "label/Opening amount paid", message: "Opening amount paid" });
   i18n.t({ id: "label/Operation", message: "Operation" });
   i18n.t({ id: "label/Opportunities", message: "Opportunities" });
   i18n.t({ id: "label/Opportunity", message: "Opportunity" });

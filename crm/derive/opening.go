@@ -1,0 +1,188 @@
+package derive
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
+)
+
+// settlements are the payments and the issued credit notes of an invoice.
+type settlements struct{ payments, creditNotes []crm.Row }
+
+func (e entity) settlementsOf(d *decide.Draft, invoice *crm.Record) (out settlements, _ error) {
+	for p, err := range e.children(d, invoice.ID, "payment") {
+		if err != nil {
+			return out, err
+		}
+		out.payments = append(out.payments, entityOf(d, p).Row(p))
+	}
+	for c, err := range e.children(d, invoice.ID, "credit_note") {
+		if err != nil {
+			return out, err
+		}
+		if note := entityOf(d, c); note.value(c, field.Status).Str() == "issued" {
+			out.creditNotes = append(out.creditNotes, note.Row(c))
+		}
+	}
+	return out, nil
+}
+
+// anyMadeHere reports whether there is one that another system cannot have counted.
+func (s settlements) anyMadeHere() bool {
+	return slices.ContainsFunc(s.payments, func(p crm.Row) bool { return !p.Value(field.Historical).Bool() }) ||
+		slices.ContainsFunc(s.creditNotes, func(c crm.Row) bool { return !c.Value(field.Imported).Bool() })
+}
+
+// An opening is what had been paid and credited of an invoice elsewhere. It includes the historical payments, and the
+// imported credit notes up to its date. An amount that is Null is unknown, and includes no documents.
+type opening struct {
+	paid, credited crm.Value
+	date           crm.Value // when an amount last changed, in UTC; Null if there is none
+}
+
+func (e entity) storedOpening(invoice *crm.Record) opening {
+	o := opening{paid: e.value(invoice, field.OpeningPaid), credited: e.value(invoice, field.OpeningCredited)}
+	for _, name := range []string{field.OpeningPaid, field.OpeningCredited} {
+		if c := e.Row(invoice).Cell(name); c != nil && !c.Value.IsNull() {
+			o.date = maxValue(o.date, crm.UTCOffset(0).Date(c.Stamp.HLC.Time()))
+		}
+	}
+	return o
+}
+
+// enteredOpening returns the amounts that follow from the entered balance fields of an invoice, which may be nil.
+func (e entity) enteredOpening(invoice *crm.Record) opening {
+	entered := func(name string) crm.Value {
+		if invoice == nil || !e.hasEnteredValue(invoice, name) {
+			return crm.Value{}
+		}
+		return e.value(invoice, name)
+	}
+	o := opening{paid: entered(field.Paid), credited: entered(field.Credited)}
+	balance, status := entered(field.Balance), entered(field.PaymentStatus).Str()
+	if balance.IsNull() && status != "settled" && status != "credited" {
+		return o
+	}
+	total := e.value(invoice, field.Total)
+	if total.IsNull() || e.value(invoice, field.Status).Str() == "void" {
+		return o
+	}
+	rest := total
+	for _, v := range []crm.Value{balance, o.paid, o.credited} {
+		var ok bool
+		if rest, ok = plus(rest, times(v, -1)); !ok {
+			return o
+		}
+	}
+	isCredit := status == "credited" || !balance.IsNull() && !o.paid.IsNull() && o.credited.IsNull()
+	paid, credited := rest, times(rest, 0)
+	if isCredit {
+		paid, credited = credited, paid
+	}
+	o.paid, _ = plus(paid, o.paid)
+	o.credited, _ = plus(credited, o.credited)
+	return o
+}
+
+// updateOpening stores the opening amounts that were entered, and returns the current ones. Once a payment or credit
+// note has been made here they no longer change, because a later value may or may not include it.
+func (e entity) updateOpening(d *decide.Draft, invoice *crm.Record, docs settlements) (opening, error) {
+	o := e.storedOpening(invoice)
+	if docs.anyMadeHere() {
+		return o, nil
+	}
+	was, err := d.Before().Record(e.ID, invoice.ID)
+	if err != nil {
+		return o, err
+	}
+	before, now := e.enteredOpening(was), e.enteredOpening(invoice)
+	if !before.paid.IsNull() || !now.paid.IsNull() {
+		o.paid = now.paid
+	}
+	if !before.credited.IsNull() || !now.credited.IsNull() {
+		o.credited = now.credited
+	}
+	if o.paid.Int() == 0 && o.credited.Int() == 0 {
+		o = opening{}
+	}
+	e.setDerived(d, invoice, field.OpeningPaid, o.paid)
+	e.setDerived(d, invoice, field.OpeningCredited, o.credited)
+	if invoice, err = d.Record(e.ID, invoice.ID); err != nil {
+		return o, err
+	}
+	o.date = e.storedOpening(invoice).date
+	return o, nil
+}
+
+// with returns the amounts of the documents, and the parts of the opening amounts that they do not account for.
+func (o opening) with(docs settlements) (payments, credits []crm.Value) {
+	paid, credited := o.paid, o.credited
+	for _, p := range docs.payments {
+		amount := entity{p.Entity}.value(p.Record, field.Amount)
+		if payments = append(payments, amount); !paid.IsNull() && p.Value(field.Historical).Bool() {
+			paid, _ = plus(paid, times(amount, -1)) // Balance reports mixed currencies
+		}
+	}
+	for _, c := range docs.creditNotes {
+		total := entity{c.Entity}.value(c.Record, field.Total)
+		isIncluded := c.Value(field.Imported).Bool() && crm.Compare(c.Value(field.CreditDate), o.date) <= 0
+		if credits = append(credits, total); !credited.IsNull() && isIncluded {
+			credited, _ = plus(credited, times(total, -1))
+		}
+	}
+	// An entered balance does not say how it was reached, so documents beyond one amount account for the other.
+	if o.isExceeded(credited) {
+		paid, _ = plus(paid, credited)
+		credited = crm.Value{}
+	} else if o.isExceeded(paid) {
+		credited, _ = plus(credited, paid)
+		paid = crm.Value{}
+	}
+	if !paid.IsNull() && !o.isExceeded(paid) {
+		payments = append(payments, paid)
+	}
+	if !credited.IsNull() && !o.isExceeded(credited) {
+		credits = append(credits, credited)
+	}
+	return payments, credits
+}
+
+// isExceeded reports whether the rest of an amount has the opposite sign to the opening, which is negative for a refund.
+func (o opening) isExceeded(rest crm.Value) bool {
+	if whole, _ := plus(o.paid, o.credited); whole.Int() < 0 {
+		return rest.Int() > 0
+	}
+	return rest.Int() < 0
+}
+
+// markHistoricalPayments marks the payments that an import allocates to an invoice with an opening amount, unless they
+// are dated after it or the import has a value of its own. They would otherwise count twice.
+func markHistoricalPayments(d *decide.Draft) error {
+	if !strings.HasSuffix(d.Mutation().Intent, crm.IntentImportSuffix) {
+		return nil
+	}
+	for was, now := range d.Changes() {
+		e := entityOf(d, now)
+		if !e.isPayment() || now.Deleted {
+			continue
+		}
+		f, payment := e.Field(field.Historical), e.Row(now)
+		if f == nil || f.Kind != crm.Bool || payment.Has(f.Name) || e.Row(was).Link(field.Invoice) == payment.Link(field.Invoice) {
+			continue
+		}
+		invoice, err := e.linkedRecord(d, now, field.Invoice)
+		if err != nil {
+			return err
+		}
+		if invoice == nil {
+			continue
+		}
+		if o := entityOf(d, invoice).storedOpening(invoice); !o.paid.IsNull() && crm.Compare(payment.Value(field.PaymentDate), o.date) <= 0 {
+			d.Set(now, f.ID, crm.BoolValue(true))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,50 @@
+package derive_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// The fixture's clock is on 1970-01-01.
+func TestOpening_CountsOnce(t *testing.T) {
+	const (
+		old    = "import create payment/old invoice=i payment_date=1969-06-01 amount="
+		pay    = "create payment/p invoice=i payment_date=1969-12-31 amount="
+		credit = "create credit_note/c invoice=i status=issued credit_date=1969-12-31 total="
+	)
+	for _, c := range []struct {
+		name, entered string
+		edits         []string
+		want          string
+	}{
+		{"paid", "paid=60_EUR", []string{pay + "40_EUR"}, "paid=100.00_EUR balance=0.00_EUR payment_status=settled"},
+		{"balance", "balance=40_EUR", []string{credit + "10_EUR"}, "paid=60.00_EUR credited=10.00_EUR balance=30.00_EUR"},
+		{"both", "paid=60_EUR balance=30_EUR", []string{pay + "5_EUR"}, "paid=65.00_EUR credited=10.00_EUR balance=25.00_EUR"},
+		{"status", "payment_status=settled", []string{credit + "10_EUR"}, "balance=-10.00_EUR"},
+		{"deleted payment", "paid=60_EUR", []string{pay + "40_EUR", "delete payment/p"}, "paid=60.00_EUR balance=40.00_EUR"},
+		{"cleared", "paid=60_EUR", []string{"edit invoice/i paid=", pay + "40_EUR"}, "balance=60.00_EUR opening_paid="},
+		{"all old payments", "paid=60_EUR", []string{old + "60_EUR"}, "balance=40.00_EUR"},
+		{"some old payments", "paid=60_EUR", []string{old + "20_EUR", pay + "40_EUR"}, "balance=0.00_EUR"},
+		{"more old payments", "paid=60_EUR", []string{old + "70_EUR"}, "balance=30.00_EUR"},
+		{"not historical after all", "paid=60_EUR", []string{old + "20_EUR", "edit payment/old historical=false"}, "balance=20.00_EUR"},
+		{"later imported payment", "paid=60_EUR",
+			[]string{"import create payment/p invoice=i payment_date=1970-01-02 amount=40_EUR"}, "balance=0.00_EUR"},
+		{"old credit note in the balance", "balance=40_EUR", []string{"import " + credit + "10_EUR"}, "paid=50.00_EUR balance=40.00_EUR"},
+		{"old credit note beside paid", "paid=60_EUR", []string{"import " + credit + "10_EUR"}, "paid=60.00_EUR balance=30.00_EUR"},
+		{"same file again", "paid=60_EUR", []string{pay + "40_EUR", "import edit invoice/i paid=60_EUR"}, "balance=0.00_EUR"},
+		{"newer file", "paid=60_EUR", []string{old + "60_EUR", "import edit invoice/i paid=80_EUR"}, "balance=20.00_EUR"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			fx := newFixture(t)
+			invoice := "import create invoice/i account=acme invoice_date=1969-01-05 status=issued total=100_EUR " + c.entered
+			for _, edit := range append([]string{invoice}, c.edits...) {
+				op, isImport := strings.CutPrefix(edit, "import ")
+				if fx.intent = ""; isImport {
+					fx.intent = "invoice.import"
+				}
+				fx.mustAccept(fx.do(op))
+			}
+			fx.want("invoice/i", strings.Fields(c.want)...)
+		})
+	}
+}
