@@ -12,6 +12,10 @@ const (
 	MetaName       FieldID = 17
 	MetaDefinition FieldID = 18 // JSON of Entity or Field
 	MetaEntity     FieldID = 19 // of a field: its entity's number
+
+	// MetaFormerDefaults has a line for each of the latest changes of a field's default, oldest first: the revision of
+	// the change, a space, and the replaced default as a Go string literal.
+	MetaFormerDefaults FieldID = 20
 )
 
 func entityEntity() *Entity {
@@ -32,5 +36,6 @@ func fieldEntity() *Entity {
 			newField(MetaNumber, "number", "Number", Integer).with(required),
 			newField(MetaName, "name", "Name", Text).with(required),
 			newField(MetaDefinition, "definition", "Definition", Text).with(required),
-			newField(MetaEntity, "entity", "Object", Integer).with(required).with(indexed)}}
+			newField(MetaEntity, "entity", "Object", Integer).with(required).with(indexed),
+			newField(MetaFormerDefaults, "former_defaults", "Former defaults", Text).with(func(f *Field) { f.ReadOnly = true })}}
 }

@@ -776,3 +776,29 @@ func TestReviews_UndoIsNotALaterEdit(t *testing.T) {
 		c.wantState("A=branch B=later; 0 open")
 	})
 }
+
+func TestOffline_RecordKeepsItsDefaultsAndCurrency(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	setDefault := func(discount string) {
+		var spec schemadiff.Spec
+		must(t, json.Unmarshal([]byte(`{"entities": [{"name": "order", "fields": [{"name": "discount", "default": "`+discount+`"}]}]}`), &spec))
+		_, err := hq.Client.Schema().Apply(t.Context(), spec, false)
+		must(t, err)
+	}
+	setDefault("10")
+	account := branch.Create(t, "account", api.Fields{"name": "Marram", "currency": "GBP"})
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	order := branch.Create(t, "order", api.Fields{"account": account, "order_date": "2026-12-01"})
+	branch.Create(t, "order_line", api.Fields{"order": order, "quantity": 1, "unit_price": "100"})
+	setDefault("20")
+	setDefault("30")
+	hq.Patch(t, "account", account, api.Fields{"currency": "USD"})
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	hq.WantCount(t, "order", `discount == 10 && currency == "GBP"`, 1)
+	branch.Create(t, "order", api.Fields{"account": account, "order_date": "2026-12-02"})
+	branch.Sync(t, hq)
+	hq.WantCount(t, "order", `discount == 30 && currency == "USD"`, 1)
+}

@@ -158,6 +158,7 @@ func (d *decider) run() error {
 	if err := d.checkSchema(); err != nil {
 		return err
 	}
+	recordFormerDefaults(d)
 	if err := d.env.Business.Validate(&Draft{d}); err != nil {
 		return err
 	}

@@ -124,7 +124,7 @@ func (d *decider) create(e *crm.Entity, old *crm.Record, op *crm.Op) error {
 	if err := d.numbering.assignSeriesNumbers(e, r); err != nil {
 		return err
 	}
-	if err := d.applyDefaults(e, r); err != nil {
+	if err := applyDefaults(d, e, r); err != nil {
 		return err
 	}
 	if err := d.numbering.assignNumber(e, r); err != nil {
@@ -142,20 +142,6 @@ func (d *decider) create(e *crm.Entity, old *crm.Record, op *crm.Op) error {
 		}
 	}
 	return d.checkWritable(e, r.Territory)
-}
-
-func (d *decider) applyDefaults(e *crm.Entity, r *crm.Record) error {
-	for _, f := range e.Fields {
-		if f.Default == "" || r.Cell(f.ID) != nil || f.Retired {
-			continue
-		}
-		v, err := f.ParseText(f.Default)
-		if err != nil {
-			return reject(crm.CodeInvalid, f.Name, "the field's default is invalid: %v", err)
-		}
-		d.put(r, f.ID, v)
-	}
-	return nil
 }
 
 func (d *decider) checkGuard(g crm.Guard) error {

@@ -429,6 +429,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Forecast category", message: "Forecast category" });
   i18n.t({ id: "label/Form", message: "Form" });
   i18n.t({ id: "label/Format", message: "Format" });
+  i18n.t({ id: "label/Former defaults", message: "Former defaults" });
   i18n.t({ id: "label/Former email addresses", message: "Former email addresses" });
   i18n.t({ id: "label/Former names", message: "Former names" });
   i18n.t({ id: "label/Freight", message: "Freight" });
