@@ -75,7 +75,7 @@ func (a *App) write(ctx context.Context, c Caller, consistency crm.Consistency, 
 		return a.checkLease(c, rd.Schema(), built)
 	})
 	if err == nil {
-		err = a.fixIssuedDocuments(ctx, c, schema, &req)
+		err = a.fixDocuments(ctx, c, schema, &req)
 	}
 	if err == nil {
 		err = a.attachKey(c, &req)

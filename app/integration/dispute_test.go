@@ -802,3 +802,21 @@ func TestOffline_RecordKeepsItsDefaultsAndCurrency(t *testing.T) {
 	branch.Sync(t, hq)
 	hq.WantCount(t, "order", `discount == 30 && currency == "USD"`, 1)
 }
+
+func TestOffline_DocumentKeepsTheResultsOfDefaultRules(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	addRule := func(field, expression string) string {
+		return hq.Create(t, "rule", api.Fields{"name": field, "entity": "order", "kind": "default", "field": field, "expression": expression})
+	}
+	rule := addRule("discount", "10")
+	account := branch.Create(t, "account", api.Fields{"name": "Marram"})
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	branch.Create(t, "order", api.Fields{"account": account, "order_date": "2026-12-01"})
+	hq.Patch(t, "rule", rule, api.Fields{"expression": "20"})
+	addRule("description", `"Final sale"`)
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	hq.WantCount(t, "order", "discount == 10 && description == null", 1)
+}

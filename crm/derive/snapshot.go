@@ -317,6 +317,25 @@ func FixedAtIssue(s *crm.Schema, op crm.Op) (fields []*crm.Field) {
 	return slices.DeleteFunc(fields, func(f *crm.Field) bool { return f == nil || f.Retired })
 }
 
+// FixedAtCreation returns the fields from which totals are computed, and which a default rule fills in if op creates a
+// record. A rule can change, and so can the linked records that it reads.
+func FixedAtCreation(s *crm.Schema, op crm.Op) (fields []*crm.Field) {
+	e := s.EntityByID(op.Entity)
+	if e == nil || !op.Kind.MayCreate() {
+		return nil
+	}
+	for _, rule := range s.Rules {
+		if !rule.Active || rule.Kind != crm.RuleDefault || rule.Entity != e.Name {
+			continue
+		}
+		f := e.Field(rule.Field)
+		if f != nil && !f.Retired && f.Name != field.Status && IsInput(e, f) && !IsOutput(e, f) && op.Draft().Cell(f.ID) == nil {
+			fields = append(fields, f)
+		}
+	}
+	return fields
+}
+
 // updateLetterheads flags the letterheads without a site, which an index cannot find otherwise, and stores each new logo. A
 // logo that loses a conflict is stored too, because its branch may have issued documents with it.
 func updateLetterheads(d *decide.Draft) error {

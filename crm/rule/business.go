@@ -73,7 +73,7 @@ func (s ruleSet) assign(d *decide.Draft, firstPass bool, firstPassCount int) (n 
 				if now.Cell(c.field.ID) != nil && (c.field.Default == "" || d.SetByOp(now, c.field)) {
 					continue
 				}
-				if err := c.assign(d, was, now, linked); err != nil {
+				if err := c.assignDefault(d, now, linked); err != nil {
 					return n, err
 				}
 			}
@@ -92,6 +92,23 @@ func (s ruleSet) assign(d *decide.Draft, firstPass bool, firstPassCount int) (n 
 		}
 	}
 	return n, nil
+}
+
+// assignDefault applies a default rule to a new record, unless the rule was added after the record's node went offline
+// and the field may stay empty.
+func (c *compiledRule) assignDefault(d *decide.Draft, r *crm.Record, linked recordLookup) error {
+	if !c.field.Required && !d.SchemaIncluded(c.Version) {
+		stored, err := d.Record(crm.EntityRule, c.ID)
+		if err != nil {
+			return err
+		}
+		if stored != nil {
+			if created := stored.Cell(crm.FieldCreatedAt); created != nil && !d.SchemaIncluded(created.Stamp.Rev) {
+				return nil
+			}
+		}
+	}
+	return c.assign(d, nil, r, linked)
 }
 
 // assign evaluates the rule and sets its field in the edited record. It clears the field if the value is
