@@ -81,7 +81,7 @@ func (r *receivable) parts() [3]*crm.Value {
 	return [3]*crm.Value{&r.balance, &r.overdue, &r.unallocated}
 }
 
-// writeBalance writes the outstanding balance of all issued invoices, less unallocated payments, for each
+// writeBalance writes the outstanding balance of all issued invoices, less the payments that have none, for each
 // currency; see [api.Balance]. It converts nothing, because each amount is owed in its own currency.
 func (o *overviewWriter) writeBalance() {
 	sums := map[string]receivable{}
@@ -91,6 +91,9 @@ func (o *overviewWriter) writeBalance() {
 			r.overdue = r.balance
 		}
 		o.add(sums, r)
+	})
+	o.forEach(section{entity: "invoice", where: catalog.PrepaidDrafts}, func(row crm.Row) {
+		o.add(sums, receivable{balance: row.Value(field.Paid).Negate()})
 	})
 	o.forEach(section{entity: "payment", where: catalog.UnallocatedPayments}, func(row crm.Row) {
 		o.add(sums, receivable{balance: row.Value(field.Amount).Negate(), unallocated: row.Value(field.Amount)})

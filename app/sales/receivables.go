@@ -97,11 +97,12 @@ type ledger struct {
 }
 
 func (l *ledger) read() error {
-	l.require("invoice", "account status invoice_date due_date balance")
+	l.require("invoice", "account status invoice_date due_date paid balance")
 	l.require("payment", "account invoice payment_date amount historical")
 	l.require("credit_note", "invoice status credit_date total")
 	day := query.Literal(l.day)
 	l.forEach("invoice", catalog.OutstandingInvoices, func(r crm.Row) { l.addToInvoice(r.Record.ID, r.Value(field.Balance)) })
+	l.forEach("invoice", catalog.PrepaidDrafts, func(r crm.Row) { l.addToInvoice(r.Record.ID, r.Value(field.Paid).Negate()) })
 	l.forEach("payment", "payment_date > "+day, func(r crm.Row) { l.addToInvoice(r.Link(field.Invoice), r.Value(field.Amount)) })
 	l.forEach("credit_note", `status == "issued" && credit_date > `+day, func(r crm.Row) {
 		l.addToInvoice(r.Link(field.Invoice), r.Value(field.Total))
@@ -139,18 +140,20 @@ func (l *ledger) addToInvoice(id crm.RecordID, amount crm.Value) {
 	}
 }
 
-// ageInvoice adds an invoice's balance to the column for its due date, if it had been issued by the day.
+// ageInvoice adds an invoice's balance to the column for its due date, if it had been issued by the day. What had
+// been paid of a draft is a credit.
 func (l *ledger) ageInvoice(id crm.RecordID) {
 	rec, err := l.rd.Record(catalog.Invoice, id)
 	if l.err = cmp.Or(l.err, err); rec == nil || rec.Deleted {
 		return
 	}
 	invoice, column := l.rd.Row(rec), notDue
-	if invoice.Text(field.Status) == "draft" || invoice.Value(field.InvoiceDate).Int() > l.day.Int() {
+	isDraft := invoice.Text(field.Status) == "draft"
+	if !isDraft && invoice.Value(field.InvoiceDate).Int() > l.day.Int() {
 		return
 	}
 	switch due := invoice.Value(field.DueDate); {
-	case l.open[id].Int() < 0:
+	case isDraft, l.open[id].Int() < 0:
 		column = inCredit
 	case !due.IsNull() && due.Int() < l.day.Int():
 		column = int(min(1+(l.day.Int()-due.Int()-1)/overdueDays, inCredit-1))

@@ -37,7 +37,7 @@ type OrderDetails struct {
 
 // A Balance is what a customer owes in one currency.
 type Balance struct {
-	Balance     Money  `json:"balance"`               // unpaid invoices minus overpayments and unallocated payments; may be negative
+	Balance     Money  `json:"balance"`               // unpaid invoices minus overpayments, unallocated payments and payments of drafts; may be negative
 	Overdue     Money  `json:"overdue"`               // unpaid invoices past their due date, up to the balance; never negative
 	Unallocated *Money `json:"unallocated,omitempty"` // payments without an invoice; omitted if zero
 }

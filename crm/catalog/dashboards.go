@@ -24,10 +24,11 @@ const (
 )
 
 // A customer's balance is the balance of the OutstandingInvoices, which include those that were overpaid, less the
-// UnallocatedPayments.
+// UnallocatedPayments and the paid amounts of the PrepaidDrafts.
 const (
 	OutstandingInvoices = `(` + unpaidInvoices + ` || status != "draft" && balance < 0)`
 	UnallocatedPayments = `invoice == null && historical != true`
+	PrepaidDrafts       = `status == "draft" && paid > 0`
 )
 
 // Revenue excludes tax. There are two sums, because an imported document may have no tax amount.

@@ -103,7 +103,8 @@ func compareToLimit(limit crm.Value, amounts []crm.Value, rates *money.Converter
 }
 
 // exposure returns the amounts that an account owes or has ordered, each in its own currency: the balances of its issued
-// invoices, its unallocated payments as negative amounts, and the part of each order's credit that has no invoice.
+// invoices, its unallocated payments and those of drafts as negative amounts, and the part of each order's credit that
+// has no invoice.
 func (x *orderEntities) exposure(v childReader, account *crm.Record, creditOf func(order *crm.Record) crm.Value) (amounts []crm.Value, _ error) {
 	invoices, payments := entity{v.Schema().Entity("invoice")}, entity{v.Schema().Entity("payment")}
 	invoiced, hasInvoice, hasDraft := map[crm.RecordID]crm.Value{}, map[crm.RecordID]bool{}, map[crm.RecordID]bool{} // by order
@@ -114,6 +115,9 @@ func (x *orderEntities) exposure(v childReader, account *crm.Record, creditOf fu
 		order, status := invoices.Row(r).Link(field.Order), invoices.value(r, field.Status).Str()
 		hasInvoice[order] = hasInvoice[order] || status != "void"
 		hasDraft[order] = hasDraft[order] || status == "draft"
+		if status == "draft" {
+			amounts = append(amounts, times(invoices.value(r, field.Paid), -1))
+		}
 		if status == "issued" {
 			amounts = append(amounts, invoices.value(r, field.Balance))
 			if sum, ok := plus(invoiced[order], invoices.value(r, field.Total)); ok {

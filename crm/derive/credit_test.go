@@ -96,6 +96,8 @@ func TestCredit_CountsInvoicesAndPayments(t *testing.T) {
 		{"create order/old account=acme order_date=1969-01-01 status=shipped total=500_EUR", "1025.00"},
 		{"create order/draft account=acme order_date=1970-01-01 total=500_EUR", "1025.00"},
 		{"edit order/a status=on_hold", "1025.00"},
+		{"create invoice/draft account=acme invoice_date=1970-01-01 total=9_EUR", "1025.00"},
+		{"create payment/deposit invoice=draft payment_date=1970-01-01 amount=4_EUR", "1021.00"},
 	} {
 		fx.mustAccept(fx.do(step[0]))
 		fx.mustAccept(fx.do("edit order/probe status=on_hold"))

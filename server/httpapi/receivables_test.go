@@ -44,3 +44,13 @@ func TestReceivables_AsOfADay(t *testing.T) {
 		}
 	}
 }
+
+func TestReceivables_CountThePaymentsOfADraft(t *testing.T) {
+	t.Parallel()
+	s := newSalesAnalysisTest(t)
+	draft := s.add("invoice", `{"account":%q,"invoice_date":"2026-10-05","total":"100.00 EUR"}`, s.acme)
+	s.add("payment", `{"invoice":%q,"payment_date":"2026-09-15","amount":"30.00 EUR"}`, draft)
+	s.add("payment", `{"invoice":%q,"payment_date":"2026-10-15","amount":"20.00 EUR"}`, draft)
+	wantTexts(t, s.do(t, "system", "GET", "/api/v1/analytics/receivables?as_of=2026-09-30", "", 200), `"credit":"-30.00"`, `"balance":"-30.00"`)
+	wantTexts(t, s.do(t, "system", "GET", "/api/v1/account/"+s.acme+"/overview", "", 200), `"balance":{"amount":"-50.00"`)
+}
