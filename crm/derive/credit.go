@@ -105,7 +105,7 @@ func compareToLimit(limit crm.Value, amounts []crm.Value, rates *money.Converter
 // exposure returns the amounts that an account owes or has ordered, each in its own currency: the balances of its issued
 // invoices, its unallocated payments and those of drafts as negative amounts, and the part of each order's credit that
 // has no invoice.
-func (x *orderEntities) exposure(v childReader, account *crm.Record, creditOf func(order *crm.Record) crm.Value) (amounts []crm.Value, _ error) {
+func (x *orderEntities) exposure(v recordReader, account *crm.Record, creditOf func(order *crm.Record) crm.Value) (amounts []crm.Value, _ error) {
 	invoices, payments := entity{v.Schema().Entity("invoice")}, entity{v.Schema().Entity("payment")}
 	invoiced, hasInvoice, hasDraft := map[crm.RecordID]crm.Value{}, map[crm.RecordID]bool{}, map[crm.RecordID]bool{} // by order
 	for r, err := range invoices.under(v, "account", account.ID) {
@@ -137,15 +137,67 @@ func (x *orderEntities) exposure(v childReader, account *crm.Record, creditOf fu
 		if err != nil {
 			return nil, err
 		}
-		open := creditOf(r)
-		if rest, ok := plus(open, times(invoiced[r.ID], -1)); ok {
-			open = rest
+		open := reduced(creditOf(r), invoiced[r.ID])
+		hasUnlinkedDraft := hasDraft[crm.RecordID{}] && x.order.value(r, field.InvoiceStatus).Str() == "all"
+		if open.Int() <= 0 || x.isHistory(r) || !hasUnlinkedDraft && x.isFullyInvoiced(r, hasInvoice[r.ID], hasDraft[r.ID]) {
+			continue
 		}
-		if open.Int() > 0 && !x.isFullyInvoiced(r, hasInvoice[r.ID], hasDraft[r.ID]) && !x.isHistory(r) {
+		billed, drafted, err := x.billedThroughLines(v, r)
+		if err != nil {
+			return nil, err
+		}
+		if open = reduced(open, billed); open.Int() > 0 && !x.isFullyInvoiced(r, hasInvoice[r.ID], hasDraft[r.ID] || drafted) {
 			amounts = append(amounts, open)
 		}
 	}
 	return amounts, nil
+}
+
+// reduced returns a - b, or a if they cannot be subtracted.
+func reduced(a, b crm.Value) crm.Value {
+	if rest, ok := plus(a, times(b, -1)); ok {
+		return rest
+	}
+	return a
+}
+
+// A recordReader is a crm.View or a decide.Draft.
+type recordReader interface {
+	childReader
+	Record(crm.EntityID, crm.RecordID) (*crm.Record, error)
+}
+
+// billedThroughLines looks at the invoices that bill lines of an order but do not link to the order itself. It returns
+// the amount of those lines on the issued ones, with tax, and whether any is a draft.
+func (x *orderEntities) billedThroughLines(v recordReader, order *crm.Record) (sum crm.Value, hasDraft bool, _ error) {
+	billing, links := entity{v.Schema().Entity("invoice_line")}, &linkReader{schema: v.Schema(), load: v.Record}
+	if x.order.value(order, field.InvoiceStatus).IsNull() || !billing.isChildOf("invoice") || billing.Field(field.OrderLine) == nil {
+		return sum, false, nil
+	}
+	for line, err := range x.line.under(v, "order", order.ID) {
+		if err != nil {
+			return sum, false, err
+		}
+		for l, err := range v.Children(crm.Child{Entity: billing.Entity, Field: billing.Field(field.OrderLine)}, line.ID) {
+			if err != nil {
+				return sum, false, err
+			}
+			invoice := links.follow(billing.Row(l), field.Invoice)
+			if !invoice.Exists() || invoice.Link(field.Order) == order.ID {
+				continue
+			}
+			hasDraft = hasDraft || invoice.Text(field.Status) == "draft"
+			if invoice.Text(field.Status) != "issued" {
+				continue
+			}
+			for _, name := range []string{field.TaxableAmount, field.TaxShare} {
+				if next, ok := plus(sum, billing.value(l, name)); ok {
+					sum = next
+				}
+			}
+		}
+	}
+	return sum, hasDraft, links.err
 }
 
 // isFullyInvoiced reports whether nothing of an order remains to be billed, although its own invoices may add up to

@@ -142,6 +142,20 @@ func TestCredit_OrderInvoicedAtALowerPriceLeavesNoRemainder(t *testing.T) {
 	fx.wantOverLimit("probe", "1050.00 EUR", "100.00 EUR")
 }
 
+func TestCredit_CountsAnInvoiceOfOrderLinesOnce(t *testing.T) {
+	fx := newCreditFixture(t)
+	fx.mustAccept(fx.do("create order/a account=acme order_date=1970-01-01 status=confirmed",
+		"create order_line/a1 order=a quantity=2 unit_price=40_EUR tax_rate=10"))
+	fx.mustAccept(fx.do(confirmedOrder("probe", "1000_EUR")))
+	for _, name := range []string{"i", "j"} {
+		fx.mustAccept(fx.do("create invoice/"+name+" account=acme invoice_date=1970-01-01",
+			"create invoice_line/"+name+" invoice="+name+" order_line=a1 quantity=1 unit_price=40_EUR tax_rate=10"))
+		fx.wantOverLimit("probe", "1088.00 EUR", "100.00 EUR")
+		fx.mustAccept(fx.do("edit invoice/" + name + " status=issued"))
+		fx.wantOverLimit("probe", "1088.00 EUR", "100.00 EUR")
+	}
+}
+
 func TestCredit_ConvertsCurrencies(t *testing.T) {
 	fx := newCreditFixture(t)
 	fx.mustAccept(fx.do(confirmedOrder("a", "150_USD")))
