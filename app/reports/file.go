@@ -82,6 +82,7 @@ type document struct {
 type documentPart struct {
 	title string
 	query api.ReportQuery
+	sheet *render.Sheet // replaces the query, for a table that no query can compute
 }
 
 // A documentLoader loads the definition of a document, in the same read transaction that runs its reports.
@@ -113,7 +114,7 @@ func dashboardDocument(rd *app.Reader, id crm.RecordID, currency string, texts *
 		return out, errTooManyCards
 	}
 	for _, c := range cards {
-		out.parts = append(out.parts, documentPart{displayName(c.Report.Name, c.Report.Owner, texts), c.Report.Query()})
+		out.parts = append(out.parts, documentPart{title: displayName(c.Report.Name, c.Report.Owner, texts), query: c.Report.Query()})
 		out.sources = append(out.sources, c.sources...)
 	}
 	return out, err
@@ -175,6 +176,9 @@ func (s *Service) sheets(ctx context.Context, rd *app.Reader, parts []documentPa
 }
 
 func (s *Service) sheet(ctx context.Context, rd *app.Reader, part documentPart, texts *i18n.Texts) (*render.Sheet, error) {
+	if part.sheet != nil {
+		return part.sheet, nil
+	}
 	e, err := app.EntityOf(rd.Schema(), part.query.Entity)
 	if err != nil {
 		return nil, err

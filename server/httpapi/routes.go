@@ -174,6 +174,8 @@ func (s *Server) reportRoutes() []route {
 		newRoute("GET /api/v1/reports", "run_report", staff, app.AuditRead, handleCall(r.Report).withQueryMetrics("report"), "Group, count and sum records"),
 		newRoute("GET /api/v1/reports/file", "export_report", staff, app.AuditExport,
 			handleCall(r.ReportFile).withMediaTypes(files...), "Export a report to a file"),
+		newRoute("GET /api/v1/reports/receivables/file", "export_receivables", staff, app.AuditExport,
+			handleCall(r.ReceivablesFile).withMediaTypes(files...), "Export what each customer owed on a day to a file"),
 		newRoute("GET /api/v1/reports/saved", "list_saved_reports", staff, app.AuditRead,
 			handleRead("list", reports.ListSavedReports), "List your saved reports and the shared ones"),
 		newRoute("GET /api/v1/reports/mail", "report_mail_status", staff, app.AuditRead,

@@ -1,8 +1,11 @@
 import { i18n } from "@lingui/core";
+import { api } from "../../api/client";
+import { useCanExport } from "../../api/currentUser";
 import type { Api } from "../../api/types";
 import { formatFullDate } from "../../ui/dates";
 import { AnchorLink } from "../../ui/links";
 import { Panel } from "../../ui/Panel";
+import { ReportExportMenu } from "../../ui/report/ReportExportMenu";
 import { formatMoney } from "../../ui/Value";
 import { Analysis } from "./Analysis";
 import { type Column, DataTable } from "./DataTable";
@@ -30,6 +33,13 @@ const customer = ({ account, currency }: Row) =>
 // ReceivablesTab shows what each customer owed at the end of the page's as-of date.
 export default function ReceivablesTab() {
   const query = useAnalysis("/analytics/receivables", {});
+  const canExport = ["invoice", "payment", "credit_note"].every(useCanExport());
+  const exportMenu = (day: string) => (
+    <ReportExportMenu
+      name={`${i18n.t("Receivables")} ${day}`}
+      request={(format) => api.getResponse("/reports/receivables/file", { query: { ...format, as_of: day } })}
+    />
+  );
   const columns: Column<Row>[] = [
     { label: i18n.t("Customer"), cell: customer },
     amountColumn(i18n.t("Not yet due"), (row) => row.not_due),
@@ -43,7 +53,11 @@ export default function ReceivablesTab() {
   return (
     <Analysis query={query}>
       {(report) => (
-        <Panel title={i18n.t("Receivables")} note={formatFullDate(report.as_of)}>
+        <Panel
+          title={i18n.t("Receivables")}
+          note={formatFullDate(report.as_of)}
+          actions={canExport && exportMenu(report.as_of)}
+        >
           <DataTable label={i18n.t("Receivables")} rows={[...report.totals, ...report.rows]} columns={columns} />
         </Panel>
       )}
