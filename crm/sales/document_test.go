@@ -450,7 +450,8 @@ func TestDocumentConversion_FreightIsChargedOnce(t *testing.T) {
 	fx.want("invoice/c", "balance=0.00 EUR", "payment_status=credited")
 }
 
-// Despite rounding, an invoice's credit notes add up to its total. Invoices have no rounding line.
+// Despite rounding, an invoice's credit notes add up to its total. An order's invoices have no rounding line, and
+// differ from its total only by their rounding.
 func TestDocumentConversion_PartsAddUpToTotal(t *testing.T) {
 	fx := newFixture(t)
 	n := 0
@@ -487,7 +488,6 @@ func TestDocumentConversion_PartsAddUpToTotal(t *testing.T) {
 					if line != nil || err != nil {
 						t.Fatalf("got the rounding line %v and the error %v, want neither", line, err)
 					}
-					return
 				}
 				source, target, sum := tx.Schema().Entity(entity), tx.Schema().Entity(to), crm.Value{}
 				for r, err := range tx.Children(crm.Child{Entity: target, Field: target.Field(entity)}, fx.id(from)) {
@@ -496,7 +496,11 @@ func TestDocumentConversion_PartsAddUpToTotal(t *testing.T) {
 				}
 				r, err := tx.Record(source.ID, fx.id(from))
 				fx.must(err)
-				if want := r.Value(source.Field("total").ID); !sum.Equal(want) {
+				want, tolerance := r.Value(source.Field("total").ID), int64(0)
+				if to == "invoice" { // each document rounds up to 4 lines, 4 taxes and a discount
+					tolerance = int64(5 * (lines + 2))
+				}
+				if diff, ok := crm.Add(sum, want.Negate()); !ok || max(diff.Int(), -diff.Int()) > tolerance {
 					t.Fatalf("the %ss of %s add up to %v, want %v", to, from, sum, want)
 				}
 			})
