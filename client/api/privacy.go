@@ -58,7 +58,7 @@ type ErasureMatch struct {
 	After   string `json:"after,omitempty"`
 	Removed bool   `json:"removed"` // the erasure removes it
 	// Why the match is not removed by default; empty if it is.
-	Code disclosure.Reason `json:"code,omitempty" enum:"shared,partial,ambiguous,linked,file,unsearchable,excluded,others_field,setting,retained"`
+	Code disclosure.Reason `json:"code,omitempty" enum:"shared,partial,ambiguous,unbounded,linked,file,unsearchable,excluded,others_field,setting,retained"`
 }
 
 // An ErasureResult says what an erasure did or, in a preview, would do.

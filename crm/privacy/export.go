@@ -20,8 +20,8 @@ type Viewer interface {
 	FilterRecord(*crm.Record) (*crm.Record, error) // nil if the record is hidden
 }
 
-// Export returns the person's own records, and the passages of other records that certainly mention them. It masks the
-// names and contact details of other people.
+// Export returns the person's own records, and the passages of other records that certainly mention them or are attributed
+// to them. It masks the names and contact details of other people.
 func (d *Data) Export(caller Viewer) (disclosure.Export, error) {
 	out := disclosure.Export{Records: []disclosure.ExportedRecord{}, AccessedBy: []disclosure.AccessSummary{}}
 	for _, i := range d.Items {
@@ -61,7 +61,7 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.E
 	}
 	isWhole := (i.isOwn() || i.isCustomer) && !e.System
 	for _, m := range i.Matches {
-		if m.Applies() && !e.System && !isWhole && e.FieldByID(m.cell) != nil {
+		if (m.Applies() || m.Reason == disclosure.Unbounded) && !e.System && !isWhole && e.FieldByID(m.cell) != nil {
 			add(m.Field, m.Sentence(), m.Earlier)
 		}
 	}

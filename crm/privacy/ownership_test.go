@@ -250,3 +250,42 @@ func TestErase_RemovesAQuoteWhoseOriginalIsGone(t *testing.T) {
 		"activity/other.body": headers("joann@acme.example", "Cooler") + "It is dead. Ask (erased).",
 	})
 }
+
+func TestErase_FindsAForwardWhoseOriginalWasNeverStored(t *testing.T) {
+	tm := newCompany(t)
+	forward := func(subject, from, text string) string {
+		return "See this.\n\n---- Message transféré ----\nSujet : " + subject + "\nDate : 2 janv.\nDe : " + from + "\nPour : Bo\n\n" + text
+	}
+	const unbounded = "My knee hurts.\n\nPlease hurry."
+	for name, text := range map[string]string{"short": "My back hurts.", "long": unbounded, "selected": "Hello\n\nMy hip hurts."} {
+		tm.create("activity/" + name + at + "kind=email direction=in sender=joann@acme.example contact=joann subject=TR:~Cover")
+		var op crm.Op // create cannot write line breaks
+		tm.read("activity/"+name, func(_ privacy.Records, e *crm.Entity, r *crm.Record) {
+			cells := []crm.Input{{Field: e.Field("body").ID, Value: crm.TextValue(forward("Cover", "Ann Torvik", text))}}
+			op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: r.ID, BaseVersion: r.VersionAt(1), Cells: cells}
+		})
+		tm.commit(crm.Request{Actor: "ana", Intent: "test", Ops: []crm.Op{op}})
+	}
+	person, selected := tm.identify("ann@acme.example"), map[string]bool{}
+	tm.view(func(v privacy.Records) {
+		data, err := person.Search(v, privacy.SearchOptions{})
+		tm.must(err)
+		export, err := data.Export(v.View.(*store.Reader))
+		tm.must(err)
+		if got := fmt.Sprint(export.Records); !strings.Contains(got, "My back") || !strings.Contains(got, "My knee") || strings.Contains(got, "See this") {
+			t.Errorf("got the export %s, want her texts without the remark above them", got)
+		}
+	})
+	for _, s := range tm.plan(person, nil).Steps {
+		for _, m := range s.Matches {
+			selected[privacy.SelectionKey(m.ID)] = strings.Contains(m.Text, "My hip")
+		}
+	}
+	tm.erasePerson(person, selected)
+	tm.want(map[string]string{
+		"activity/short.subject": "TR: (erased)",
+		"activity/short.body":    forward("(erased)", "(erased)", "(erased)"),
+		"activity/selected.body": forward("(erased)", "(erased)", "(erased)"),
+		"activity/long.body":     forward("(erased)", "(erased)", unbounded),
+	})
+}

@@ -3,10 +3,10 @@ package privacy
 import (
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
 
@@ -17,7 +17,7 @@ var replyPrefix = regexp.MustCompile(`^(\[[^\]]*\] *)?\pL{1,4}[ \x{a0}]?:`)
 var textFields = map[string]string{"activity": field.Body, "message": field.Body, "case": field.Description}
 
 // addQuotes adds the matches for what other records quote from the person's messages. It searches the rest of their
-// conversations, and the records that mention the person, as a forward does.
+// conversations, and the records that mention the person, as a forward does. That may be the only copy of a message.
 func (s *search) addQuotes() error {
 	var texts, subjects []string
 	var conversations []crm.Row
@@ -37,9 +37,15 @@ func (s *search) addQuotes() error {
 		conversations = append(conversations, rows...)
 	}
 	for _, found := range s.mentions {
-		if text, subject := s.originalIn(found.Row); text != "" {
-			texts, subjects = append(texts, text), append(subjects, subject)
+		chosen := slices.DeleteFunc(s.person.Matcher.AttributedSubjects(found.Text(textFields[found.Entity.Name])), replyPrefix.MatchString)
+		if len(chosen) == 0 {
+			continue
 		}
+		rows, err := s.conversationOf(found.Row, seen)
+		if err != nil {
+			return err
+		}
+		subjects, conversations = append(subjects, chosen...), append(conversations, rows...)
 	}
 	quotes, searched := mention.NewQuotes(s.person.Matcher, texts, subjects), map[crm.RecordRef]bool{}
 	examine := func(r crm.Row, inConversation bool) {
@@ -48,7 +54,7 @@ func (s *search) addQuotes() error {
 			return
 		}
 		searched[ref] = true
-		if matches := quotesIn(quotes, r, inConversation); len(matches) > 0 {
+		if matches := s.quotesIn(quotes, r, inConversation); len(matches) > 0 {
 			s.mentions = append(s.mentions, Item{Row: r, Matches: matches})
 		}
 	}
@@ -59,32 +65,6 @@ func (s *search) addQuotes() error {
 		examine(found.Row, false)
 	}
 	return nil
-}
-
-// originalHeaders matches the headers that Tradepost puts above the email that a user forwards or quotes, in any language:
-// the sender, the time, and then the subject and the recipients. It captures the sender and the value of the third.
-var originalHeaders = regexp.MustCompile(
-	`(?m)^[^:\n]{1,30}: (\S+@\S+)\n[^:\n]{1,30}: .* \d\d:\d\d \S+\n(?:[^:\n]{1,30}: (.*)\n)?(?:[^:\n]{1,30}: .*\n)*`)
-
-// originalIn returns the text of the person's email that a user has forwarded or quoted in r, and its subject if the person
-// chose it. The email itself may have been erased before an offline branch sent r. Its text runs to the end of r.
-func (s *search) originalIn(r crm.Row) (text, subject string) {
-	if r.Entity.Name != "activity" || !r.Has(field.Delivery) {
-		return "", ""
-	}
-	body := r.Text(field.Body)
-	headers := originalHeaders.FindStringSubmatch(body)
-	if headers == nil {
-		return "", ""
-	}
-	if m, ok := s.person.Matcher.Value(crm.EmailValue(headers[1])); !ok || m.Doubt != "" {
-		return "", ""
-	}
-	if third := headers[2]; !replyPrefix.MatchString(third) && !strings.Contains(third, "@") {
-		subject = third
-	}
-	_, text, _ = strings.Cut(body, headers[0])
-	return text, subject
 }
 
 // startsConversation reports whether the person chose the subject of r, one of their own records.
@@ -115,14 +95,16 @@ func (s *search) conversationOf(r crm.Row, seen map[string]bool) (rows []crm.Row
 	return rows, nil
 }
 
-func quotesIn(quotes *mention.Quotes, r crm.Row, inConversation bool) (out []Match) {
+func (s *search) quotesIn(quotes *mention.Quotes, r crm.Row, inConversation bool) (out []Match) {
 	add := func(name string, whole *crm.Value, found ...mention.Match) {
 		for _, m := range found {
-			out = append(out, Match{Match: m, Field: r.Field(name), cell: r.Field(name).ID, whole: whole})
+			f := r.Field(name)
+			out = append(out, s.newMatch(r, Match{Match: m, Field: f, Reason: disclosure.Reason(m.Doubt), cell: f.ID, whole: whole}))
 		}
 	}
 	name := textFields[r.Entity.Name]
-	if add(name, nil, quotes.InText(r.Text(name))...); len(out) > 0 && r.Has(field.HTML) {
+	add(name, nil, quotes.InText(r.Text(name), r.Has(field.Delivery))...)
+	if slices.ContainsFunc(out, Match.Applies) && r.Has(field.HTML) {
 		add(field.HTML, new(crm.Value), mention.Match{}) // it repeats the text, without the marks that show a quote
 	}
 	if subject := r.Text(field.Subject); inConversation || replyPrefix.MatchString(subject) {

@@ -29,7 +29,7 @@ type heldGroup struct {
 
 // listOrder has the reasons in the order in which a receipt lists them. If there are too many records, the last are counted.
 var listOrder = []disclosure.Reason{
-	disclosure.Excluded, disclosure.InFile, disclosure.Setting, disclosure.Linked, disclosure.Unsearchable,
+	disclosure.Excluded, disclosure.Unbounded, disclosure.InFile, disclosure.Setting, disclosure.Linked, disclosure.Unsearchable,
 	disclosure.Retained, disclosure.Shared, disclosure.Ambiguous, disclosure.OthersField, disclosure.Partial,
 }
 

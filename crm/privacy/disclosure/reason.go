@@ -7,11 +7,12 @@ import (
 // A Reason says why something is not erased unless a user selects it, or cannot be erased.
 type Reason string
 
-// The reasons. The first three are those of [mention.Doubt].
+// The reasons. The first four are those of [mention.Doubt].
 const (
 	Shared              = Reason(mention.Shared)
 	Partial             = Reason(mention.Partial)
 	Ambiguous           = Reason(mention.Ambiguous)
+	Unbounded           = Reason(mention.Unbounded)
 	Linked       Reason = "linked"
 	InFile       Reason = "file"
 	Unsearchable Reason = "unsearchable"
@@ -27,6 +28,7 @@ func (r Reason) Text() string {
 		Shared:       "another person or a company may be meant",
 		Partial:      "only part of a name, number or address matches",
 		Ambiguous:    "the text may mean something else",
+		Unbounded:    "the text is part of an email from the person, but someone else may have added to it",
 		Linked:       "the record links to the person, but may not be theirs",
 		InFile:       "the content of the file matches, and can only be deleted as a whole",
 		Unsearchable: "the content of the file could not be searched",

@@ -30,7 +30,7 @@ type Receipt struct {
 // A Held describes one record that still refers to the person, or may.
 type Held struct {
 	Record string `json:"record"` // entity:id
-	Code   Reason `json:"code" enum:"shared,partial,ambiguous,linked,file,unsearchable,excluded,others_field,setting,retained"`
+	Code   Reason `json:"code" enum:"shared,partial,ambiguous,unbounded,linked,file,unsearchable,excluded,others_field,setting,retained"`
 	Reason string `json:"reason"`
 	Until  string `json:"until,omitempty"` // YYYY-MM-DD
 }

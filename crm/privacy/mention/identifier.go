@@ -33,6 +33,7 @@ const (
 	Shared    Doubt = "shared"    // another person or a company has the same identifier, or one that contains it
 	Partial   Doubt = "partial"   // only part of an identifier, such as a last name, initials or a street
 	Ambiguous Doubt = "ambiguous" // the text can be read in another way, such as a longer name or an order number
+	Unbounded Doubt = "unbounded" // part of an email that is attributed to the person, but has no visible end
 )
 
 // An Identifier is one way to write something that identifies a person, in normalized form.

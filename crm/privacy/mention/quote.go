@@ -32,34 +32,49 @@ func NewQuotes(person *Matcher, texts, subjects []string) *Quotes {
 	return q
 }
 
-// InText returns the quoted passages of a plain text. A line counts if the messages have its words, and it starts with
-// ">" or comes after an attribution that names the person, such as "From: Ann Lee". Replies between such lines do not count.
-func (q *Quotes) InText(s string) (out []Match) {
-	var passages []span
-	isAttributed, continues, at := false, false, 0
-	for line := range strings.Lines(s) {
-		text := strings.TrimLeft(line, "> \t")
-		start := at + len(line) - len(text)
-		text, at = strings.TrimRight(text, " \t\r\n"), at+len(line)
-		words, mayBeQuote := phrase(text), isAttributed || strings.HasPrefix(line, ">")
-		isHeader := strings.Contains(text, ":")
-		isAttributed = isAttributed || isHeader && len(q.person.Find(text)) > 0
-		switch {
-		case words == "":
-		case mayBeQuote && q.texts.Lookup([]byte(" "+words+" "), 1) != nil:
-			if !continues {
-				passages, continues = append(passages, span{start: start}), true
-			}
-			passages[len(passages)-1].end = start + len(text)
-		default:
-			if subject, ok := q.findSubject(text); ok && mayBeQuote && isHeader {
-				passages = append(passages, span{start + subject.start, start + subject.end})
+// InText returns the passages of a plain text that the person wrote, or may have. A line counts if the messages have its
+// words, and it starts with ">" or comes after a line such as "From: Ann Lee". It also counts if it is part of an email that
+// the text attributes to the person. isOurs means that Tradepost wrote the text.
+func (q *Quotes) InText(s string, isOurs bool) (out []Match) {
+	type passage struct {
+		span
+		doubt      Doubt
+		isOnlyCopy bool // the messages lack some of it
+	}
+	var passages []passage
+	lines := splitLines(s)
+	q.person.markAttributed(lines, isOurs)
+	isAttributed, continues := false, false
+	for _, l := range lines {
+		words, mayBeQuote := phrase(l.text), isAttributed || l.depth > 0
+		isHeader := strings.ContainsAny(l.text, ":：")
+		isAttributed = isAttributed || isHeader && len(q.person.Find(l.text)) > 0
+		if words == "" {
+			continue
+		}
+		isKnown := mayBeQuote && q.texts.Lookup([]byte(" "+words+" "), 1) != nil
+		if !isKnown && (!l.isPersons || l.text == crm.ErasedText) {
+			if subject, ok := q.findSubject(l.text); ok && (mayBeQuote && isHeader || l.header == subjectHeader) {
+				passages = append(passages, passage{span: span{l.start + subject.start, l.start + subject.end}})
 			}
 			continues = false
+			continue
 		}
+		if isKnown {
+			l.doubt = ""
+		}
+		if !continues || passages[len(passages)-1].doubt != l.doubt {
+			passages, continues = append(passages, passage{span: l.span, doubt: l.doubt}), true
+		}
+		last := &passages[len(passages)-1]
+		last.end, last.isOnlyCopy = l.end, last.isOnlyCopy || !isKnown
 	}
-	for _, passage := range passages {
-		out = append(out, matchAt(s, passage))
+	for _, p := range passages {
+		m := matchAt(s, p.span)
+		if m.Doubt = p.doubt; p.isOnlyCopy { // the preview and the export need all of it
+			m.Text = strings.Clone(s[p.start:p.end])
+		}
+		out = append(out, m)
 	}
 	return out
 }
@@ -76,7 +91,7 @@ func (q *Quotes) InSubject(s string) []Match {
 func (q *Quotes) findSubject(s string) (found span, ok bool) {
 	words := splitWords(s)
 	for i, w := range words {
-		if i > 0 && !strings.ContainsAny(s[words[i-1].end:w.start], ":]") {
+		if i > 0 && !strings.ContainsAny(s[words[i-1].end:w.start], ":：]") {
 			continue
 		}
 		rest := phrase(s[w.start:]) + " "

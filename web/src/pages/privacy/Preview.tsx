@@ -12,6 +12,7 @@ export const reasonText = (code: NonNullable<ErasureMatch["code"]>) =>
     shared: i18n.t("Another person or a company may be meant"),
     partial: i18n.t("Only part of a name, number, or address matches"),
     ambiguous: i18n.t("The text may mean something else"),
+    unbounded: i18n.t("From an email of the person, but someone else may have added to it"),
     linked: i18n.t("Links to the person, but may not be theirs"),
     file: i18n.t("The content of the file matches"),
     unsearchable: i18n.t("The content of the file could not be searched"),
