@@ -68,6 +68,7 @@ var steps = []struct {
 	{placeFiles, nil},
 	{checkRequesters, []string{"case"}},
 	{applyMessages, []string{"message"}},
+	{withdrawReplies, []string{"activity", "case"}},
 	{reopenCases, []string{"message", "activity", "case"}},
 	{clearStaleHTML, []string{"activity"}},
 	{clearStaleDescriptions, []string{"activity"}},

@@ -140,9 +140,14 @@ func (step reopenStep) keepOpen(was, now *crm.Record) error {
 	return nil
 }
 
-// ChangedByReply reports whether now is a case that the mutation changes only because its customer wrote.
+// ChangedByReply reports whether now is a case that the mutation changes only because its customer wrote, or did
+// not get a reply.
 func ChangedByReply(d *decide.Draft, was, now *crm.Record) bool {
 	e := entityOf(d, now)
-	return e.name() == "case" && was != nil && e.fieldsChanged(was, now, []string{field.CustomerMessageAt}) &&
+	if e.name() != "case" || was == nil {
+		return false
+	}
+	lostResponse := e.Row(was).Has(field.RespondedAt) && e.fieldsChanged(was, now, []string{field.RespondedAt})
+	return (lostResponse || e.fieldsChanged(was, now, []string{field.CustomerMessageAt, field.Status})) &&
 		!slices.ContainsFunc(d.Mutation().Ops, func(op crm.Op) bool { return op.Entity == e.ID })
 }

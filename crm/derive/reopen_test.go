@@ -57,3 +57,37 @@ func TestBusiness_MergeKeepsARequestOpen(t *testing.T) {
 		fx.want("case/2", "status="+test.want)
 	}
 }
+
+func TestBusiness_UndeliveredReplyIsNoResponse(t *testing.T) {
+	const at = "1970-01-01T10:00:00.000Z"
+	const fail, resolve = "edit activity/1 delivery=failed", "edit case/1 status=closed"
+	const sent, bounce = "edit activity/1 delivery=sent", "edit activity/1 delivery=bounced delivery_note="
+	const call = "create activity/2 kind=call direction=out case=1 at=1970-01-01T10:00:01.000Z"
+	unanswered := []string{"status=assigned", "responded_at=", "closed_at=", "paused_minutes=0"}
+	for name, test := range map[string]struct{ edits, want []string }{
+		"failed":           {[]string{resolve, "", fail}, unanswered},
+		"failed at once":   {[]string{fail, resolve}, unanswered},
+		"canceled":         {[]string{resolve, "edit activity/1 delivery=draft"}, unanswered},
+		"bounced":          {[]string{resolve, sent, "", bounce + "rui@acme.test:550"}, unanswered},
+		"copy bounced":     {[]string{resolve, sent, bounce + "eva@acme.test:550"}, []string{"status=closed", "responded_at=" + at}},
+		"closed knowingly": {[]string{fail, "", resolve}, []string{"status=closed", "responded_at="}},
+		"called too":       {[]string{call, resolve, fail}, []string{"status=closed", "responded_at=1970-01-01T10:00:01.000Z"}},
+		"sent again":       {[]string{fail, "", "edit activity/1 delivery=queued", sent}, []string{"responded_at=1970-01-01T12:00:00.000Z"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fx := newFixture(t)
+			fx.mustAccept(fx.do("create case/1 subject=Leak account=acme status=assigned"))
+			fx.setClock(10)
+			fx.mustAccept(fx.do("create activity/1 kind=email direction=out case=1 delivery=queued " +
+				"recipients=rui@acme.test copies=eva@acme.test at=" + at))
+			for _, edit := range test.edits {
+				if edit == "" { // two hours pass
+					fx.setClock(12)
+					continue
+				}
+				fx.mustAccept(fx.do(edit))
+			}
+			fx.want("case/1", test.want...)
+		})
+	}
+}

@@ -32,7 +32,7 @@ func updateSLAs(d *decide.Draft) error {
 			err = step.validateSLA(now)
 		case step.name() == "activity" && (step.fieldsChanged(was, now, []string{field.Result}) ||
 			step.Row(was).Text(field.Delivery) != step.Row(now).Text(field.Delivery)):
-			err = step.recordFirstResponse(now)
+			err = step.recordFirstResponse(was, now)
 		case step.name() == "case" && step.slaInputsChanged(was, now):
 			err = step.updateCaseSLA(was, now)
 		}
@@ -68,25 +68,25 @@ func (step slaStep) validateSLA(r *crm.Record) error {
 	return nil
 }
 
-// recordFirstResponse sets a case's first response time from its first outbound activity that is neither
-// unsent nor automatic.
-func (step slaStep) recordFirstResponse(r *crm.Record) error {
+// recordFirstResponse sets a case's first response time from its first activity that is a response. An email that is
+// sent again after a failure counts from then.
+func (step slaStep) recordFirstResponse(was, r *crm.Record) error {
 	caseEntity := step.entityNamed(step.d, "case")
-	row := step.Row(r)
-	if step.value(r, field.Direction).Str() != "out" || caseEntity.Entity == nil || row.Link(field.Case).IsZero() {
+	row, before, at := step.Row(r), step.Row(was), step.value(r, field.At)
+	if !isResponse(row) || caseEntity.Entity == nil || row.Link(field.Case).IsZero() {
 		return nil
 	}
-	if row.Value(field.ThirdParty).Bool() || isUnansweredCall(row) { // the customer did not get it
+	if before.Text(field.Delivery) == "queued" && row.Text(field.Delivery) != "queued" { // it has counted since it was queued
 		return nil
 	}
-	if delivery := row.Text(field.Delivery); delivery == "draft" || delivery == "failed" || row.Text(field.Automatic) != "" {
-		return nil
+	if isUndelivered(before) {
+		at = crm.InstantMillis(step.d.Now().Millis())
 	}
 	c, err := step.d.Record(caseEntity.ID, row.Link(field.Case))
 	if c == nil || err != nil || c.Deleted || !step.d.Writable(c) {
 		return err
 	}
-	(slaStep{caseEntity, step.d}).recordResponse(c, step.value(r, field.At))
+	(slaStep{caseEntity, step.d}).recordResponse(c, at)
 	return nil
 }
 
