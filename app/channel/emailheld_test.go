@@ -232,7 +232,7 @@ func TestEmail_AnswerToAnErasedEmailKeepsOnlyItsOwnWords(t *testing.T) {
 		}
 	}
 	e.WantColumn(t, "case", `status != "closed"`, "description", "Text", "Top", "No quote")
-	e.one("held_email", `reason == "incomplete" && subject == "Unmarked"`)
+	e.WantCount(t, "held_email", `reason == "incomplete"`, 0) // accepting it could add nothing
 	if cut := e.one("activity", `subject == "Unmarked"`); !strings.Contains(cut.Text("delivery_note"), "may be missing") {
 		t.Errorf("got %s, want a warning of missing answers", cut.Fields)
 	}
@@ -268,8 +268,9 @@ func TestEmail_AnswerToAnErasedMentionKeepsHarmlessQuotes(t *testing.T) {
 			t.Errorf("got %s, want the text %q, no Cc, and HTML only if the quote is kept", got.Fields, m.want)
 		}
 	}
-	e.one("held_email", `subject == "Reply 4"`)
-	e.WantColumn(t, "held_email", `reason == "incomplete"`, "subject", "Reply 4")
+	if cut := e.one("activity", `subject == "Reply 4"`); !strings.Contains(cut.Text("delivery_note"), "may be missing") {
+		t.Errorf("got %s, want a warning of missing answers", cut.Fields)
+	}
 }
 
 func TestEmail_AnswerToAnErasedEmailOfOursLosesItsQuote(t *testing.T) {

@@ -127,7 +127,7 @@ func (p *planner) isErased(r *crm.Record) (bool, error) {
 // The notes of an email that has lost its quotes.
 const (
 	noteQuote   = "It answers an erased email, so what it quotes is only on the mail server."
-	noteOwnText = "Answers inside or below the quote may be missing too. Read the original there before you reply."
+	noteAnswers = "It answers an erased email. Its quote is only on the mail server, and files or answers below the quote may be missing."
 )
 
 // mayBeQuotedIn reports whether m may repeat erased content other than the people's names, addresses and numbers.

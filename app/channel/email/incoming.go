@@ -52,7 +52,6 @@ type incoming struct {
 	citesLink, lostTokens bool // see redact
 	lostQuote             bool // see erasure.removeFrom
 	isCut                 bool // what it lost may be the author's own
-	needsComparing        bool // it is cut, and no user has accepted that
 }
 
 // A folder is a folder under one UIDVALIDITY.
@@ -216,15 +215,10 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 	if m.lostTokens {
 		notes = append(notes, noteTokens)
 	}
-	if m.lostQuote {
-		notes = append(notes, noteQuote)
-	}
 	if m.isCut {
-		notes = append(notes, noteOwnText)
-	}
-	if m.needsComparing {
-		const reason = "it answers an erased email and may lack some of its own text or files; check the message on the mail server"
-		p.hold(catalog.HeldIncomplete, &crm.Error{Code: crm.CodeErased, Message: reason})
+		notes = append(notes, noteAnswers)
+	} else if m.lostQuote {
+		notes = append(notes, noteQuote)
 	}
 	if b.note != "" {
 		notes = append(notes, b.note)

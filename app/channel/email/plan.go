@@ -148,7 +148,6 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	case found.erasure.loss == lostNothing:
 	case m.Bounce == nil:
 		found.erasure.removeFrom(out.message, p.box)
-		out.message.needsComparing = out.message.isCut && !entry.accepted() && (existing == nil || entry.Record != nil)
 	case existing == nil && (found.about == nil || found.erasure.isReportedBy(m.Bounce)): // nobody wrote it
 		out.hold(catalog.HeldDeleted, nil)
 	}

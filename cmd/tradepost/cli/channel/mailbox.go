@@ -74,14 +74,14 @@ func mailboxAction(c *cli.Env, use, short string, call func(client.Mailboxes, co
 
 func mailboxGrid(boxes ...api.Mailbox) *cli.Grid {
 	g := cli.NewGrid("address", "kind", "owner", "visibility",
-		"stored", "sent", "held", "skipped", "earlier", "removed", "remaining", "status")
+		"stored", "sent", "held", "skipped", "earlier", "removed", "remaining", "to review", "status")
 	g.NoTruncate = true
 	for _, b := range boxes {
 		if s := b.Status; s != nil {
 			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, s.Stored, s.Sent, s.Held, s.Skipped, s.Earlier, s.Removed, s.Remaining,
-				strings.TrimSuffix(s.State+": "+s.Error, ": "))
+				s.ToReview, strings.TrimSuffix(s.State+": "+s.Error, ": "))
 		} else {
-			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, "", "", "", "", "", "", "", string(b.Problem))
+			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, "", "", "", "", "", "", "", "", string(b.Problem))
 		}
 	}
 	return g
