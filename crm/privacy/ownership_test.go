@@ -214,6 +214,9 @@ func TestErase_ClosesASharedCaseAndRemovesQuotes(t *testing.T) {
 		})
 		tm.commit(crm.Request{Actor: "ana", Intent: "test", Ops: []crm.Op{pending}})
 	}
+	if got := tm.plan(tm.identify("ann@acme.example"), nil).Blockers; len(got) != 1 || !strings.Contains(got[0].Reason, "other people") {
+		t.Errorf("got the blockers %+v, want a warning that others have written in the case", got)
+	}
 	tm.erase("ann@acme.example")
 	tm.want(map[string]string{
 		"case/1.status": "closed", "case/1.contact": "", "case/1.priority": "",

@@ -63,6 +63,25 @@ func blockReason(i *Item) string {
 	return ""
 }
 
+const sharedCaseReason = "the case is open and other people have written in it; answer them first, because the erasure closes it"
+
+// hasOtherWriters reports whether the item is a case with a received email that is not the person's.
+func (d *Data) hasOtherWriters(i *Item) (bool, error) {
+	if i.Entity.Name != "case" {
+		return false, nil
+	}
+	e := d.view.Schema().Entity("activity")
+	for r, err := range d.view.Children(crm.Child{Entity: e, Field: e.Field(field.Case)}, i.Record.ID) {
+		if err != nil {
+			return false, err
+		}
+		if known := d.byRef[r.Ref()]; e.Row(r).Text(field.Direction) == "in" && (known == nil || !known.isOwn()) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
 // PlanErasure determines the outcome for each record if the person is erased at now.
 func PlanErasure(d *Data, now time.Time) (*Plan, error) {
 	rules, _, err := Rules(d.view)
@@ -88,6 +107,11 @@ func PlanErasure(d *Data, now time.Time) (*Plan, error) {
 			s.Outcome = Cleaned
 		}
 		if reason := blockReason(i); reason != "" {
+			if shared, err := d.hasOtherWriters(i); err != nil {
+				return nil, err
+			} else if shared {
+				reason = sharedCaseReason
+			}
 			plan.Blockers = append(plan.Blockers, Step{Item: i, Outcome: Kept, Reason: reason})
 		}
 		if s.Outcome != Unchanged || len(i.Matches) > 0 {

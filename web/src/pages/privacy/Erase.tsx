@@ -13,12 +13,16 @@ type Props = {
   onClose: (erased: boolean) => void;
 };
 
-const blockerText = (entity: string) =>
+const blockerText = (reason = "") =>
   new Map([
-    ["case", i18n.t("the case is open")],
-    ["order", i18n.t("the order is in progress")],
-    ["invoice", i18n.t("the invoice is not paid")],
-  ]).get(entity);
+    ["the case is open", i18n.t("the case is open")],
+    [
+      "the case is open and other people have written in it; answer them first, because the erasure closes it",
+      i18n.t("the case is open and other people have written in it; answer them first, because the erasure closes it"),
+    ],
+    ["the order is in progress", i18n.t("the order is in progress")],
+    ["the invoice is not paid", i18n.t("the invoice is not paid")],
+  ]).get(reason) ?? reason;
 
 // ErasureForm previews the outcome for each record, then erases the person's data on all nodes.
 export function ErasureForm({ found, onExport, onClose }: Props) {
@@ -75,7 +79,7 @@ export function ErasureForm({ found, onExport, onClose }: Props) {
               <List size="sm">
                 {plan.blockers.map((b) => (
                   <List.Item key={b.id}>
-                    {b.title}: {blockerText(b.entity) ?? b.reason}
+                    {b.title}: {blockerText(b.reason)}
                   </List.Item>
                 ))}
               </List>
