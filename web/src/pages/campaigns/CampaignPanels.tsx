@@ -80,6 +80,9 @@ export function CampaignPanels({ entity, campaign, canEdit }: Props) {
         </Panel>
         <Panel title={i18n.t("Email")} actions={editButton("email")}>
           <Facts>{settings("template", "sender", "sender_name", "reply_to", "hourly_limit")}</Facts>
+          {!campaign.template && !isFinished(campaign) && (
+            <BasisNote text={i18n.t("To send this campaign, choose a template.")} />
+          )}
           <Group mt="xs">
             <ListLink entity="message_template" />
             {useIsMaster() && <ListLink entity="suppression" />}
@@ -148,10 +151,10 @@ export function CampaignActions({ campaign }: { campaign: Item }) {
         </Button>
       ) : (
         <>
-          <Button variant="default" onClick={() => setDialog("test")}>
+          <Button variant="default" disabled={!campaign.template} onClick={() => setDialog("test")}>
             {i18n.t("Send test")}
           </Button>
-          <Button onClick={() => setDialog("send")}>
+          <Button disabled={!campaign.template} onClick={() => setDialog("send")}>
             {campaign.started_at ? i18n.t("Resume") : i18n.t("Send or schedule")}
           </Button>
         </>

@@ -75,6 +75,9 @@ export function Results({ campaign }: { campaign: Item }) {
           </Facts>
         </Panel>
       </SimpleGrid>
+      {Boolean(data.statuses.sent) && (
+        <BasisNote text={i18n.t("Sent emails include those that bounced. Erased people are not counted.")} />
+      )}
       <BasisNote text={coverageText(data)} />
     </>
   );
