@@ -29,11 +29,13 @@ var englishLabels = map[string]string{
 
 // entityLabels have their own translations, because the word means something else in that entity.
 var entityLabels = map[string]string{
-	"label/activity/Delivery": "Delivery",
-	"label/contact/Title":     "Title",
-	"label/lead/Title":        "Title",
-	"label/user/Name":         "Name",
-	"label/user/Title":        "Title",
+	"label/activity/Delivery":   "Delivery",
+	"choice/invoice/Issued":     "Issued",
+	"label/held_email/Location": "Location",
+	"label/contact/Title":       "Title",
+	"label/lead/Title":          "Title",
+	"label/user/Name":           "Name",
+	"label/user/Title":          "Title",
 }
 
 // TestLabels_Published checks the web app's list of labels to translate against the schema of a new cluster.

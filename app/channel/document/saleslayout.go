@@ -201,20 +201,27 @@ func (d *salesDocument) priceBasis(label string) string {
 
 var percentInName = regexp.MustCompile(`(\d+(?:[.,]\d+)?)\p{Zs}?%`)
 
-// taxLabel describes a tax. It does not repeat a percentage that the name has.
+// taxLabel describes a tax. It does not repeat a percentage that the name has, or a name such as "TVA" that the
+// translation has.
 func (d *salesDocument) taxLabel(t tax) string {
 	say, values := d.texts.Say, []string{"rate", d.locale.Number(t.rate), "amount", d.locale.Money(t.net), "tax", t.name}
 	m := percentInName.FindStringSubmatch(t.name)
 	inName := m != nil && strings.Replace(m[1], ",", ".", 1) == t.rate.Number()
+	named := func(label string) string {
+		if strings.Contains(label, t.name) {
+			return label
+		}
+		return join(": ", t.name, label)
+	}
 	switch included := d.Value(field.TaxIncluded).Bool(); {
 	case inName && included:
 		return say("Includes {tax} on {amount}", values...)
 	case inName:
 		return say("{tax} on {amount}", values...)
 	case included:
-		return join(": ", t.name, say("Includes {rate}% tax on {amount}", values...))
+		return named(say("Includes {rate}% tax on {amount}", values...))
 	}
-	return join(": ", t.name, say("{rate}% tax on {amount}", values...))
+	return named(say("{rate}% tax on {amount}", values...))
 }
 
 // taxCell returns a line's percentage, with the name of its rate if another line has that percentage under another name.

@@ -209,6 +209,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/default", message: "Default" });
   i18n.t({ id: "choice/dismissed", message: "Dismissed" });
   i18n.t({ id: "choice/duplicate", message: "Duplicate" });
+  i18n.t({ id: "choice/invoice/Issued", message: "Issued" });
   i18n.t({ id: "choice/master", message: "Master" });
   i18n.t({ id: "choice/merged", message: "Merged" });
   i18n.t({ id: "choice/none", message: "None" });
@@ -819,6 +820,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Workflow step", message: "Workflow step" });
   i18n.t({ id: "label/activity/Delivery", message: "Delivery" });
   i18n.t({ id: "label/contact/Title", message: "Title" });
+  i18n.t({ id: "label/held_email/Location", message: "Location" });
   i18n.t({ id: "label/lead/Title", message: "Title" });
   i18n.t({ id: "label/user/Name", message: "Name" });
   i18n.t({ id: "label/user/Title", message: "Title" });

@@ -38,7 +38,8 @@ function localizeEntity(e: Entity): Entity {
         translations[f.label] ?? findTranslation(`label/${e.name}/${f.label}`) ?? translateOrKeep("label", f.label),
       options: f.options?.map((o) => {
         const text = o.label ?? o.value;
-        return { ...o, label: translations[text] ?? translateOrKeep("choice", text) };
+        const ofEntity = findTranslation(`choice/${e.name}/${text}`);
+        return { ...o, label: translations[text] ?? ofEntity ?? translateOrKeep("choice", text) };
       }),
     })),
   };
@@ -67,3 +68,6 @@ export const pluralOf = (entity: Pick<Entity, "plural">): string => entity.plura
 // choiceLabel returns the label of a choice value.
 export const choiceLabel = (field: Pick<Field, "options">, value: string): string =>
   field.options?.find((o) => o.value === value)?.label ?? value;
+
+// colon separates a label from its value. French puts a space before it.
+export const colon = (): string => (i18n.locale === "fr" ? "\u00a0: " : ": ");

@@ -11,6 +11,7 @@ import type { Item, RecordRef } from "../../api/types";
 import { Avatar } from "../../ui/Avatar";
 import { useDraft } from "../../ui/draft";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { translateErased } from "../../ui/erased";
 import { FieldValue, RelativeDate } from "../../ui/FieldValue";
 import { splitSubject } from "../../ui/form/ActivityComposer";
 import { mentionedUsers } from "../../ui/form/mentions";
@@ -160,7 +161,7 @@ export function CaseDetail({ id, embedded }: { id: string; embedded?: boolean })
           <Group gap="xs" wrap="nowrap" align="start">
             <Title order={2} size="h3" flex={1}>
               <RecordLink entity="case" id={id}>
-                {String(supportCase.subject)}
+                {translateErased(String(supportCase.subject))}
               </RecordLink>
             </Title>
             {fieldsNamed(entity, ["priority", "status"]).map((f) => (
@@ -304,7 +305,7 @@ function Conversation({ supportCase }: { supportCase: Item }) {
               </div>
               {subject && (
                 <Text size="sm" fw={600}>
-                  {subject}
+                  {translateErased(subject)}
                 </Text>
               )}
               {entry.email ? (
@@ -316,7 +317,7 @@ function Conversation({ supportCase }: { supportCase: Item }) {
                       {entry.text}
                     </Anchor>
                   ) : (
-                    entry.text
+                    translateErased(entry.text)
                   )}
                 </p>
               )}

@@ -6,6 +6,7 @@ import { useEntity, useItem } from "../../api/hooks";
 import type { RecordRef } from "../../api/types";
 import { CustomerSummary } from "../../ui/CustomerSummary";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { translateErased } from "../../ui/erased";
 import { NewButton } from "../../ui/form/NewButton";
 import { Icon } from "../../ui/Icon";
 import { EmptyState, PageHeader, RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
@@ -192,7 +193,7 @@ function CaseList({
       {cases.map((c) => (
         <li key={c.id}>
           <button type="button" aria-current={c.id === selectedID ? "true" : undefined} onClick={() => onChoose(c.id)}>
-            <span className={css.subject}>{String(c.subject)}</span>
+            <span className={css.subject}>{translateErased(String(c.subject))}</span>
             {["urgent", "high"].includes(String(c.priority)) && priority && (
               <ChoiceTag field={priority} value={String(c.priority)} />
             )}

@@ -5,6 +5,7 @@ import { Suspense } from "react";
 import { useEmail } from "../../api/email";
 import { fileContentUrl } from "../../api/files";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { translateErased } from "../../ui/erased";
 import { Icon } from "../../ui/Icon";
 import { lazy } from "../../ui/lazy";
 import { formatSize } from "../../ui/size";
@@ -28,13 +29,13 @@ export function EmailContent({ id }: { id: string }) {
           <Icon name="shield" size={12} /> {i18n.t("Remote images are blocked, so that the sender cannot track you.")}
         </Text>
       )}
-      <MailBody key={awaited.length} html={email.html} />
+      <MailBody key={awaited.length} html={translateErased(email.html)} />
       {email.quoted_html && (
         <Button variant="subtle" size="compact-sm" fz="xs" ms={-8} aria-expanded={showQuoted} onClick={quoted.toggle}>
           {showQuoted ? i18n.t("Hide quoted text") : i18n.t("Show quoted text")}
         </Button>
       )}
-      {showQuoted && <MailBody html={email.quoted_html ?? ""} />}
+      {showQuoted && <MailBody html={translateErased(email.quoted_html ?? "")} />}
       <Group gap={6}>
         {[...email.attachments, ...awaited].map((file) => (
           <Button

@@ -3,6 +3,7 @@ import { type ReactNode, useState } from "react";
 import { useUserName } from "../../api/records";
 import type { Item } from "../../api/types";
 import { Icon } from "../../ui/Icon";
+import { colon } from "../../ui/labels";
 import { enteredBy } from "./author";
 import { Delivery, DeliveryTags } from "./Delivery";
 import { EmailActions } from "./EmailActions";
@@ -34,7 +35,9 @@ export function EmailMessage({ item, expanded, date }: Props) {
         <DeliveryTags item={item} />
         {date}
         <Icon name={open ? "expand" : "collapsed"} size={14} />
-        <small>{recipients.flatMap(([label, value]) => (value ? [`${label}: ${value}`] : [])).join(" · ")}</small>
+        <small>
+          {recipients.flatMap(([label, value]) => (value ? [`${label}${colon()}${value}`] : [])).join(" · ")}
+        </small>
         {!open && <span className={css.preview}>{String(item.body ?? "").slice(0, 200)}</span>}
       </button>
       <Delivery item={item} />

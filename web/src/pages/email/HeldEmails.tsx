@@ -81,7 +81,8 @@ function HeldEmail({ email }: { email: Item }) {
           {[email.sender, email.mailbox].filter(Boolean).join(" → ")} · <RelativeDate value={String(email.at)} />
         </Text>
         <Text size="sm">
-          {explanations()[String(email.reason)]} {email.description ? serverText(String(email.description)) : ""}
+          {explanations()[String(email.reason)]}{" "}
+          {serverText(String(email.description ?? "")).replace(/^./, (first) => first.toUpperCase())}
         </Text>
         {Boolean(email.preview) && (
           <Text size="sm" c="dimmed" lineClamp={3}>

@@ -13,7 +13,7 @@ import { firstCustomId } from "../../shell/menu";
 import { Avatar } from "../../ui/Avatar";
 import { FieldValue, hasValue } from "../../ui/FieldValue";
 import { Icon } from "../../ui/Icon";
-import { fieldsNamed } from "../../ui/labels";
+import { colon, fieldsNamed } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
 import { AnchorLink, ButtonLink } from "../../ui/links";
 import { statusField } from "../../ui/Rows";
@@ -85,7 +85,8 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
             />
             {territory && (
               <Text size="xs" c="dimmed">
-                {i18n.t("Territory")}: <TerritoryName code={territory} />
+                {i18n.t("Territory") + colon()}
+                <TerritoryName code={territory} />
               </Text>
             )}
           </Group>

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Text } from "@mantine/core";
 import type { Money } from "../../api/types";
 import { allOf } from "../filter/text";
+import { colon } from "../labels";
 import { formatMoney } from "../Value";
 import { comparisonText, formatRounded } from "./chart";
 import { DrillDownLink } from "./ReportTable";
@@ -23,7 +24,7 @@ export function BigNumber({ entity, shape }: { entity: string; shape: Shape }) {
     (shape.measures[0]?.percent
       ? i18n.t("Previous period: {before}", { before: formatPercent(shape.previousTotals[0]) })
       : comparisonText(shape.totals[0], shape.previousTotals[0], shape.measures[0]?.adds));
-  const otherMeasures = shape.measures.slice(1).map((m, i) => `${m.label}: ${totalOf(i + 1)}`);
+  const otherMeasures = shape.measures.slice(1).map((m, i) => `${m.label}${colon()}${totalOf(i + 1)}`);
   // If there are records but none has an amount, a 0 would look like their number.
   const isZero = shape.measures[0]?.adds && !shape.measures.some((m, i) => m.counts && Number(shape.totals[i]) > 0);
   return (

@@ -7,7 +7,7 @@ import { useSchema } from "../../api/hooks";
 import { type ReportParams, useReportResult } from "../../api/reports";
 import { ErrorAlert } from "../ErrorAlert";
 import { numberLocale } from "../format";
-import { pluralOf } from "../labels";
+import { colon, pluralOf } from "../labels";
 import { RecordLink } from "../RecordLink";
 import { titleOf } from "../title";
 
@@ -40,9 +40,10 @@ export function RecordsDialog({ lookup, onClose }: { lookup: ReportParams; onClo
         {result.data && (
           <Group justify="space-between" mt="xs">
             <Text size="sm" c="dimmed">
-              {i18n.t("Count")}: {(rows.length + omitted).toLocaleString(numberLocale())}
+              {i18n.t("Count") + colon()}
+              {(rows.length + omitted).toLocaleString(numberLocale())}
               {omitted > 0 &&
-                `. ${i18n.t("Rows not shown but included in the total")}: ${omitted.toLocaleString(numberLocale())}`}
+                `. ${i18n.t("Rows not shown but included in the total")}${colon()}${omitted.toLocaleString(numberLocale())}`}
             </Text>
             <Pagination
               size="sm"
