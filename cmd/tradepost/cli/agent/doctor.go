@@ -178,5 +178,5 @@ func runningFindings(ctx context.Context, c *cli.Env, s config.Settings, m *pref
 			Detail: cli.ErrorCause(err), Remedy: "Run tradepost node list at another master."})
 	}
 	jobs := cluster.JobQueueFindings(cluster.JobQueueStatus(ctx, cl, status))
-	return slices.Concat(findings, cluster.PeerFindings(nodes), jobs), nil
+	return slices.Concat(findings, cluster.PeerFindings(nodes), jobs, cluster.MailboxFindings(ctx, cl)), nil
 }

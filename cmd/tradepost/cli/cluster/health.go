@@ -161,6 +161,35 @@ func mailFindings(s api.Status) []preflight.Finding {
 	}}
 }
 
+// MailboxFindings reports at a master whether each shared and support mailbox can be read, and has a server for its replies.
+// It returns nil if the caller is not an administrator.
+func MailboxFindings(ctx context.Context, cl *client.Client) (out []preflight.Finding) {
+	server, serverErr := cl.Company().MailServer(ctx)
+	boxes, err := cl.Mailboxes().List(ctx)
+	if err = cmp.Or(serverErr, err); crm.CodeOf(err) == crm.CodeForbidden {
+		return nil
+	} else if err != nil {
+		return []preflight.Finding{{Check: "mailboxes", Severity: preflight.Warning, Detail: cli.ErrorCause(err),
+			Remedy: "Run tradepost channel mailbox list."}}
+	}
+	for _, box := range boxes {
+		if box.Kind == api.MailboxPersonal || box.Status == nil {
+			continue
+		}
+		f := preflight.Finding{Check: "mailbox " + box.Address, Severity: preflight.Good, Detail: box.Status.State}
+		if box.Status.Error != "" {
+			f.Severity, f.Detail, f.Remedy = preflight.Warning, box.Status.Error, "Check its connection under Settings > Mailboxes."
+		}
+		out = append(out, f)
+		if server.Server+server.Mailbox+box.Connection.SMTP == "" && !server.Provider {
+			out = append(out, preflight.Finding{Check: "outgoing email", Severity: preflight.Warning,
+				Detail: "there is no mail server, so replies from " + box.Address + " cannot be sent",
+				Remedy: "Set one up under Settings > Outgoing email."})
+		}
+	}
+	return out
+}
+
 // PeerFindings warns about each problem of another node.
 func PeerFindings(nodes []api.Node) (out []preflight.Finding) {
 	for _, n := range withoutRemoved(nodes) {
