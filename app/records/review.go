@@ -215,6 +215,7 @@ func applyItem(ctx context.Context, c *app.Call, r *reapplication, req api.Resol
 	var corrected string // the record that gets the fields
 	var shown *crm.Record
 	var shownEdit crm.Request
+	var link linkCorrection // also applies to the dependent edits
 	r.resolve = func(rd *app.Reader, id crm.RecordID, ed *app.Edit) error {
 		_, entry, err := app.LiveRecord(rd.Reader, "review", id)
 		if err != nil {
@@ -227,20 +228,29 @@ func applyItem(ctx context.Context, c *app.Call, r *reapplication, req api.Resol
 		}
 		isBlocked, subject := crm.DisputeKindOf(entry) == crm.DisputeBlocked, entry.Value(crm.ReviewRecord).Str()
 		isShown := isBlocked && corrected == "" || !isBlocked && id == r.id
+		ops := parseReviewOps(entry.Value(crm.ReviewOps).Str())
 		r.corrections = corrections{}
 		if isShown {
 			corrected = subject
 		}
-		if len(req.Rows) > 0 && (isShown || isBlocked) {
-			r.corrections = rowsOf(parseReviewOps(entry.Value(crm.ReviewOps).Str()), req.Rows)
+		if isShown && entry.Value(crm.ReviewCode).Str() == string(crm.CodeNotFound) {
+			link = findLinkCorrection(ops, entry.Value(crm.ReviewMessage).Str(), req.Fields)
 		}
-		savesAgain := isBlocked && subject == corrected && indexOfSave(parseReviewOps(entry.Value(crm.ReviewOps).Str()), subject) >= 0
-		if (isShown || savesAgain) && len(req.Fields) > 0 {
+		fields := maps.Clone(req.Fields)
+		if link.field != "" {
+			delete(fields, link.field)
+		}
+		if len(req.Rows) > 0 && (isShown || isBlocked) {
+			r.corrections = rowsOf(ops, req.Rows)
+		}
+		savesAgain := isBlocked && subject == corrected && indexOfSave(ops, subject) >= 0
+		if (isShown || savesAgain) && len(fields) > 0 {
 			if req.Rows[subject] != nil {
 				return app.Invalid("rows", "set either fields or rows for a record, not both")
 			}
-			r.corrections[subject] = req.Fields
+			r.corrections[subject] = fields
 		}
+		link.addTo(r.corrections, ops)
 		if err = buildApplyEdit(rd, entry, r.corrections, ed); isShown {
 			shown, shownEdit = entry, ed.Request
 		}
@@ -338,10 +348,10 @@ func planClosing(rd *app.Reader, in ResolveInput) ([]crm.Request, error) {
 	return d.closingEdits(rd, in.Body.Action, decision, ops)
 }
 
-// overrideRejectedFields sets the given fields in the rejected op that creates or patches the record.
+// overrideRejectedFields makes the rejected edit set the given fields of the record.
 func overrideRejectedFields(schema *crm.Schema, item *api.ReviewItem, record string, fields api.Fields) error {
-	i := indexOfSave(item.Ops, record)
-	if i < 0 {
+	var i int
+	if item.Ops, i = opToCorrect(item.Ops, record, fields); i < 0 {
 		return app.Invalid("fields", "the rejected edit sets no fields of %s %s; apply it without changes", item.Entity, app.Truncate(record))
 	}
 	e, err := app.EntityOf(schema, item.Ops[i].Entity)

@@ -55,9 +55,9 @@ func combinedOps(entries []*crm.Record) (out []crm.OpJSON) {
 	return out
 }
 
-func setsFields(op crm.OpJSON) bool { return op.Op == "create" || op.Op == "patch" }
+func setsFields(op crm.OpJSON) bool { return op.Op == "create" || op.Op == "patch" || op.Op == "fill" }
 
-// indexOfSave returns the index of the first op that creates or patches the record, or -1.
+// indexOfSave returns the index of the first op that creates, patches or fills the record, or -1.
 func indexOfSave(ops []crm.OpJSON, record string) int {
 	return slices.IndexFunc(ops, func(op crm.OpJSON) bool { return op.Record == record && setsFields(op) })
 }

@@ -3,7 +3,7 @@ import { Badge, Button, Card, Group, Stack, Text } from "@mantine/core";
 import { Suspense, useState } from "react";
 import { Problem } from "../../api/client";
 import { errorText } from "../../api/errorText";
-import { useEntity, useItem } from "../../api/hooks";
+import { useEntity, useItem, useSchema } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import { type ReviewAction, type ReviewItem, useResolveReview } from "../../api/reviews";
 import type { Entity } from "../../api/types";
@@ -21,6 +21,7 @@ import {
   entityLabel,
   holdsWork,
   kindLabel,
+  missingLink,
   rejectedField,
   rowsToCorrect,
   withoutIds,
@@ -37,20 +38,22 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
   const entity = useEntity(item.entity ?? "");
   const resolve = useResolveReview(item.id);
   const userName = useUserName();
+  const link = missingLink(item, useSchema().data?.entities);
   const invalidField =
     (item.kind === "rejected" || item.code === "invalid" || item.code === "rule") && entity && !item.work
-      ? rejectedField(item, entity)
+      ? (link ?? rejectedField(item, entity))
       : undefined;
   const submittedFields = item.ops?.find((op) => op.record === item.record)?.fields ?? {};
   const [typed, setTyped] = useState<InputValue>();
   const [typedRows, setTypedRows] = useState<Record<string, InputValue>>({});
   const [discarding, setDiscarding] = useState(false);
-  const rows = rowsToCorrect(item);
+  const rows = link ? [] : rowsToCorrect(item);
   const hasRows = rows.length > 0;
   const record = useItem(item.entity ?? "", (invalidField?.within && item.title && item.record) || "").data;
   const needsChoice = item.kind === "parked" && item.code === "invalid" && invalidField?.source !== undefined; // the submitted setting is gone
   const value =
-    typed ?? (invalidField && !needsChoice ? toInputValue(invalidField, submittedFields[invalidField.name]) : null);
+    typed ??
+    (invalidField && !needsChoice && !link ? toInputValue(invalidField, submittedFields[invalidField.name]) : null);
   const title =
     item.title ||
     entity?.title

@@ -3,7 +3,7 @@ import { i18n } from "@lingui/core";
 import { beforeAll, expect, test } from "vitest";
 import type { ReviewItem } from "../../api/reviews";
 import type { Entity } from "../../api/types";
-import { actionLabel, describeReview } from "./labels";
+import { actionLabel, describeReview, missingLink } from "./labels";
 
 const account = { name: "account", fields: [{ name: "phone", label: "Phone" }] } as unknown as Entity;
 const conflict: ReviewItem = {
@@ -75,4 +75,12 @@ test("a suggested merge is not offered as a completed one", () => {
 test("a description contains no record IDs", () => {
   const message = "01890f3e-7c5a-7d2b-8e4f-0123456789ab: no record 01890f3e-7c5a-7d2b-8e4f-ba9876543210";
   expect(describeReview({ ...conflict, code: "not_found", message })).toBe("no record");
+});
+
+test("a missing link is found in a line of the rejected document", () => {
+  const product = { name: "product", kind: "link" };
+  const line = { name: "invoice_line", fields: [{ name: "invoice", kind: "link" }, product] } as unknown as Entity;
+  const ops = [{ op: "fill", entity: "invoice_line", record: "l", fields: { invoice: "i", product: "p" } }];
+  const item = { ...conflict, code: "not_found", message: "product: no record p", ops } as unknown as ReviewItem;
+  expect(missingLink(item, [line])).toBe(product);
 });

@@ -179,6 +179,16 @@ export function rejectedField(item: ReviewItem, entity: Entity): Field | undefin
   return entity.fields.find((f) => f.name === name && !f.read_only);
 }
 
+// missingLink returns the field that links to the record for whose absence the edit was rejected. It may be a field of
+// any of the edit's records, such as a line.
+export function missingLink(item: ReviewItem, entities: Entity[] = []): Field | undefined {
+  if (item.code !== "not_found") return undefined;
+  const isMissing = (id: unknown) => typeof id === "string" && item.message.includes(`no record ${id}`);
+  return item.ops
+    ?.flatMap((op) => entities.find((e) => e.name === op.entity)?.fields.filter((f) => isMissing(op.fields?.[f.name])))
+    .find((f) => f?.kind === "link");
+}
+
 function describeRejection(item: ReviewItem, entity: Entity, actor: string): string {
   const field = rejectedField(item, entity);
   const submittedFields = item.ops?.find((op) => op.record === item.record)?.fields ?? {};
@@ -243,7 +253,7 @@ export const holdsWork = ({ kind, ops }: ReviewItem) =>
 export function rowsToCorrect(item: ReviewItem): Op[] {
   const rows = new Map<unknown, Op>();
   for (const op of item.ops ?? [])
-    if (op.entity === item.entity && ["create", "patch"].includes(op.op) && !rows.has(op.record))
+    if (op.entity === item.entity && ["create", "patch", "fill"].includes(op.op) && !rows.has(op.record))
       rows.set(op.record, op);
   const hasOthers = rows.size > (rows.has(item.record) ? 1 : 0);
   return hasOthers && (item.code === "rule" || item.intent?.endsWith(".import")) ? [...rows.values()] : [];
