@@ -108,7 +108,22 @@ func (v *heldView) row(e *crm.Entity, id crm.RecordID) (crm.Row, error) {
 			}
 		}
 	}
+	if ops := v.ops[rec.Ref()]; stored == nil && len(ops) > 0 && (ops[0].Op == "create" || ops[0].Op == "fill") {
+		setDefaults(e, rec)
+	}
 	return e.Row(rec), err
+}
+
+// setDefaults gives a new record the defaults that it gets when it is saved. Some, such as tax_included, affect its total.
+func setDefaults(e *crm.Entity, rec *crm.Record) {
+	for _, f := range e.Fields {
+		if f.Default == "" || f.Retired || rec.Cell(f.ID) != nil {
+			continue
+		}
+		if value, err := f.ParseText(f.Default); err == nil { // an invalid default can be the reason why the edit is held
+			rec.SetCell(crm.Cell{Field: f.ID, Value: value})
+		}
+	}
 }
 
 // documents describes the first held records of e, if they have an amount and are not lines.
