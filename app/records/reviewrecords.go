@@ -19,12 +19,13 @@ const maxHeldDocuments = 100
 // A heldView shows records with the values that held edits would give them. It validates nothing, and is only for display.
 type heldView struct {
 	rd       *app.Reader
+	entries  []*crm.Record
 	ops      map[crm.RecordRef][]crm.OpJSON
 	byEntity map[crm.EntityID][]crm.RecordID // in the order of their first edits
 }
 
 func newHeldView(rd *app.Reader, entries []*crm.Record) (*heldView, error) {
-	v := &heldView{rd: rd, ops: map[crm.RecordRef][]crm.OpJSON{}, byEntity: map[crm.EntityID][]crm.RecordID{}}
+	v := &heldView{rd: rd, entries: entries, ops: map[crm.RecordRef][]crm.OpJSON{}, byEntity: map[crm.EntityID][]crm.RecordID{}}
 	for _, entry := range slices.SortedFunc(slices.Values(entries), crm.CompareEntries) {
 		ops, err := heldOps(rd, entry)
 		if err != nil {
@@ -227,5 +228,26 @@ func (v *heldView) accountName(doc crm.Row) (name string, err error) {
 	}
 	account, err := v.row(accounts, doc.Link(field.Account))
 	v.rd.DiscloseIDString(accounts.Name, account.Record.ID.String())
-	return account.Text(field.Name), err
+	if account.Has(field.Name) || accounts.Field(field.Name) == nil || err != nil {
+		return account.Text(field.Name), err
+	}
+	return v.printedName(doc, account.Record.Ref())
+}
+
+// printedName returns the customer's name on a held invoice if the account does not exist, for example after a restore.
+func (v *heldView) printedName(doc crm.Row, account crm.RecordRef) (string, error) {
+	unscoped := v.rd.Unscoped()
+	if stored, err := unscoped.Record(account.Entity, account.ID); stored != nil || err != nil {
+		return "", err
+	}
+	for _, entry := range v.entries {
+		whole, err := unscoped.Record(entry.Entity, entry.ID)
+		if err != nil {
+			return "", err
+		}
+		if s := derive.HeldSnapshot(whole, doc.Record.ID); s != nil {
+			return s.Texts["account.name"], nil
+		}
+	}
+	return "", nil
 }

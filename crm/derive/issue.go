@@ -125,9 +125,14 @@ func (step issueStep) storeSnapshot(was, now *crm.Record) error {
 // reviewedSnapshot returns the snapshot that a branch took of doc, if the mutation applies that branch's edit from the review
 // queue. Otherwise it returns nil.
 func reviewedSnapshot(d *decide.Draft, doc *crm.Record) *Snapshot {
-	item, texts, s := reviewedEdit(d), map[string]string{}, new(Snapshot)
+	return HeldSnapshot(reviewedEdit(d), doc.ID)
+}
+
+// HeldSnapshot returns the snapshot of a document that the edit in a review item issues, or nil. item may be nil.
+func HeldSnapshot(item *crm.Record, doc crm.RecordID) *Snapshot {
+	texts, s := map[string]string{}, new(Snapshot)
 	if item == nil || json.Unmarshal([]byte(item.Value(crm.ReviewInternal).Str()), &texts) != nil ||
-		json.Unmarshal([]byte(texts[doc.ID.String()+"/snapshot"]), s) != nil { // the item has none for doc
+		json.Unmarshal([]byte(texts[doc.String()+"/snapshot"]), s) != nil { // the item has none for doc
 		return nil
 	}
 	return s
