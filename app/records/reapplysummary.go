@@ -64,7 +64,7 @@ func describeHeld(rd *app.Reader, entries []*crm.Record, item *api.ReviewItem) (
 func checkWholeWork(rd *app.Reader, entries []*crm.Record) error {
 	for _, entry := range entries {
 		ops := slices.DeleteFunc(parseReviewOps(entry.Value(crm.ReviewOps).Str()), func(op crm.OpJSON) bool {
-			return !rd.FullSchema().Entity(op.Entity).IsBusinessData()
+			return !rd.FullSchema().Entity(op.Entity).IsBusinessData() || op.Entity == "file" // its record may not exist yet
 		})
 		if i := slices.IndexFunc(ops, func(op crm.OpJSON) bool { return rd.Schema().Entity(op.Entity) == nil }); i >= 0 {
 			return &crm.Error{Code: crm.CodeForbidden, Item: ops[i].Entity, Message: "your role does not let you read records of " + ops[i].Entity}

@@ -1,8 +1,10 @@
 package access
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
@@ -72,4 +74,34 @@ func attachedTo(schema *crm.Schema, r Row, load loader) (*crm.Record, error) {
 		return nil, nil
 	}
 	return load(targetEntity.ID, id)
+}
+
+// heldAttachmentTarget returns the record to which the edit in a review item, or the one that it depends on, attaches a new
+// record of e. That record may be held too. The entity is nil unless the new record is an uploaded file and the actor is staff.
+func (s *Scope) heldAttachmentTarget(item referencingRow, e *crm.Entity, id crm.RecordID) (*crm.Entity, crm.RecordID, error) {
+	if e.Name != attachmentEntity || item.Entity != crm.EntityReview || slices.Contains(s.names, Customer) {
+		return nil, crm.RecordID{}, nil
+	}
+	ops := item.ops
+	if causeID := item.Value(crm.ReviewDependsOn).Link(); !causeID.IsZero() {
+		cause, err := s.view.Record(crm.EntityReview, causeID)
+		if err != nil {
+			return nil, crm.RecordID{}, err
+		}
+		var earlier []crm.OpJSON
+		if cause != nil && json.Unmarshal([]byte(cause.Value(crm.ReviewOps).Str()), &earlier) == nil {
+			ops = slices.Concat(ops, earlier)
+		}
+	}
+	for _, op := range ops {
+		if op.Op != crm.OpCreate.String() || op.Entity != e.Name || op.Record != id.String() || op.Fields[field.Source] != nil {
+			continue
+		}
+		text := func(name string) string { return strings.Trim(string(op.Fields[name]), `"`) }
+		target, record, err := s.view.Schema().ParseSubject(text(field.Entity) + ":" + text(field.Record))
+		if err == nil && target.Name != attachmentEntity {
+			return target, record, nil
+		}
+	}
+	return nil, crm.RecordID{}, nil
 }

@@ -141,6 +141,11 @@ func (s *Scope) canReadRecord(source referencingRow, entity, id string) (bool, e
 		}
 		return s.passesPrivacyCheck(rowOf(found))
 	}
+	if target, targetID, err := s.heldAttachmentTarget(source, e, record); err != nil {
+		return false, err
+	} else if target != nil {
+		return s.canReadRecord(source, target.Name, targetID.String())
+	}
 	row, err := s.proposedRow(source, e, record)
 	if err != nil {
 		return false, err

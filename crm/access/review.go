@@ -76,6 +76,11 @@ func (s *Scope) mayEditReferenced(source referencingRow, e *crm.Entity, id crm.R
 	if r != nil {
 		return s.May(Edit, r)
 	}
+	if target, targetID, err := s.heldAttachmentTarget(source, e, id); err != nil {
+		return false, err
+	} else if target != nil {
+		return s.mayEditReferenced(source, target, targetID)
+	}
 	row, err := s.proposedRow(source, e, id)
 	if err != nil {
 		return false, err

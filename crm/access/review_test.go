@@ -72,3 +72,41 @@ func TestClosingAReviewItemNeedsEdit(t *testing.T) {
 		}
 	}
 }
+
+func TestHeldFileFollowsItsHeldRecord(t *testing.T) {
+	fx := newFixture(t)
+	file := `"entity":"file","record":"` + link("photo") + `"`
+	cause := crm.Value{}
+	for _, ops := range []string{
+		`[{"op":"create",` + file + `,"fields":{"entity":"invoice","record":"` + link("held") + `","name":"a.png","size":1}}]`,
+		`[{"op":"patch",` + file + `,"fields":{"sha256":"00"}}]`,
+	} {
+		item := &crm.Record{Entity: crm.EntityReview, ID: recordID(ops[:12]), Territory: crm.FirstTerritory}
+		for f, v := range map[crm.FieldID]crm.Value{
+			crm.ReviewKind:      crm.ChoiceValue("rejected"),
+			crm.ReviewStatus:    crm.ChoiceValue("open"),
+			crm.ReviewEntity:    crm.TextValue("file"),
+			crm.ReviewRecord:    crm.TextValue(link("photo")),
+			crm.ReviewActor:     crm.TextValue("shipping@example.com"),
+			crm.ReviewOps:       crm.TextValue(ops),
+			crm.ReviewDependsOn: cause,
+		} {
+			if !v.IsNull() {
+				item.SetCell(crm.Cell{Field: f, Value: v, Elems: crm.ElemStamps(v, crm.Stamp{})})
+			}
+		}
+		if err := fx.db.Update(func(tx *store.Tx) error { return tx.Put(item) }); err != nil {
+			t.Fatal(err)
+		}
+		cause = crm.LinkValue(item.ID)
+		closing := crm.Op{Kind: crm.OpPatch, Entity: item.Entity, Record: item.ID, BaseVersion: crm.Version{Rev: crm.Pending},
+			Cells: []crm.Input{{Field: crm.ReviewStatus, Value: crm.ChoiceValue("dismissed")}}}
+		for user, want := range map[string]bool{"manager": true, "sales": false} {
+			var err error
+			fx.withScope(user+"@example.com", func(_ *store.Tx, s *access.Scope) error { err = s.PrecheckOps([]crm.Op{closing}); return nil })
+			if (err == nil) != want {
+				t.Errorf("%s closes %s: got %v, want allowed = %t", user, ops, err, want)
+			}
+		}
+	}
+}
