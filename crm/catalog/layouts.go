@@ -129,8 +129,8 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		card:   "account given_at comment",
 		header: "account contact given_at",
 		create: "kind score account contact comment"},
-	Product: {list: "name code family unit_price units_in_stock active", card: "code family unit_price",
-		header: "code family unit_price units_in_stock", create: "name code family unit_price tax_code unit"},
+	Product: {list: "name code family unit_price active", card: "code family unit_price",
+		header: "code family unit_price", create: "name code family unit_price tax_code unit"},
 	Price: {list: "product book price min_quantity valid_from valid_until", card: "product price valid_from"},
 	Article: {
 		list:   "title status category language public owner",
