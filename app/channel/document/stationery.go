@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"codeberg.org/go-pdf/fpdf"
+	"golang.org/x/text/language"
+	"golang.org/x/text/language/display"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/template"
@@ -148,6 +150,10 @@ func (s stationery) putLetterhead(f *flow, texts *i18n.Texts, left, right column
 		s.address.Country = s.country
 	}
 	details, bottom := postal.Lines(s.address, ""), 0.0
+	if region, err := language.ParseRegion(phone.Region(s.country)); err == nil && len(details) > 0 && len(s.country) <= 3 { // a code
+		last := &details[len(details)-1]
+		*last = cmp.Or(display.Regions(language.Make(texts.Language)).Name(region), *last)
+	}
 	right.align, left.width = alignRight, right.x-left.x-gap
 	sender := left
 	if s.logo == nil {

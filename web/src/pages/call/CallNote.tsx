@@ -156,7 +156,7 @@ export function CallNote({ number, caller, reported }: { number: string; caller?
             onChange={(e) => setterFor("next")(e.currentTarget.value)}
           />
           <DateInput
-            label={i18n.t("Due date")}
+            label={i18n.t({ id: "label/Due date", message: "Due date" })}
             value={draftValue("due")}
             onChange={setterFor("due")}
             onInvalidText={setterFor("due")}
