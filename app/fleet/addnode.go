@@ -182,7 +182,7 @@ func (p *nodePlan) createTerritory(rd *app.Reader) error {
 		const exists = "a territory named %s already exists; to give the branch its customers, choose it (--territories %[1]s)"
 		return cmp.Or[error](err, app.Invalid("territories", exists, code))
 	}
-	name := cases.Title(language.Und).String(strings.ReplaceAll(code, "-", " "))
+	name := cmp.Or(p.in.TerritoryName, cases.Title(language.Und).String(strings.ReplaceAll(code, "-", " ")))
 	ops, err := territoryOps(rd, api.NewTerritory{Code: code, Name: name})
 	p.request.Ops = append(p.request.Ops, ops...)
 	return err

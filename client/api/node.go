@@ -75,6 +75,7 @@ type NewNode struct {
 	City           string   `json:"city,omitempty" doc:"Required to create the site"`
 	Territories    []string `json:"territories,omitempty" doc:"Existing territories of a new site; by default a branch gets a new one"`
 	AllTerritories bool     `json:"all_territories,omitempty" doc:"Give a new site all territories that exist now"`
+	TerritoryName  string   `json:"territory_name,omitempty" doc:"Display name of the new territory; by default derived from the site"`
 }
 
 // A JoinToken lets one new node join the cluster. Token and Command must be kept secret until they are used.

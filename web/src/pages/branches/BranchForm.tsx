@@ -21,7 +21,8 @@ export function BranchForm({ add }: { add: (node: Api["NewNode"]) => Promise<voi
   const submit = (event: FormEvent) => {
     event.preventDefault();
     const newSite = { city, territories: customers === "some" ? chosen : [], all_territories: customers === "all" };
-    save.mutate({ site, url: url.trim(), ...(existing ? {} : newSite) });
+    const spelling = name.trim() === site ? {} : { territory_name: name.trim() };
+    save.mutate({ site, url: url.trim(), ...(existing ? {} : { ...newSite, ...spelling }) });
   };
   const choosesTerritories = !existing && customers === "some";
   return (

@@ -6,6 +6,7 @@ import { errorText } from "../../api/errorText";
 import { useEntity, useItem, useSchema } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import { type ReviewAction, type ReviewItem, useResolveReview } from "../../api/reviews";
+import { useTerritories } from "../../api/sites";
 import type { Entity } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Input } from "../../ui/Input";
@@ -38,6 +39,7 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
   const entity = useEntity(item.entity ?? "");
   const resolve = useResolveReview(item.id);
   const userName = useUserName();
+  useTerritories(); // for siteLabel
   const link = missingLink(item, useSchema().data?.entities);
   const invalidField =
     (item.kind === "rejected" || item.code === "invalid" || item.code === "rule") && entity && !item.work

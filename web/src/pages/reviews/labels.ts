@@ -1,8 +1,10 @@
 import { i18n } from "@lingui/core";
 import { errorText, serverText } from "../../api/errorText";
+import { queryClient } from "../../api/hooks";
 import { type AgendaItem, headOffice, type Op, type ReviewAction, type ReviewItem } from "../../api/reviews";
 import type { Entity, Field } from "../../api/types";
 import { formatDate, formatDateTime } from "../../ui/format";
+import { slug } from "../territories/slug";
 
 // isMerged tells duplicates that were merged automatically from those whose merge is only suggested.
 const isMerged = (item: ReviewItem) => item.kind === "duplicate" && item.ops?.[0]?.op === "restore";
@@ -276,8 +278,13 @@ export function actionLabel(action: ReviewAction, item: ReviewItem): string {
   return kind === "alert" || kind === "notice" ? i18n.t("Acknowledge") : i18n.t("Dismiss");
 }
 
-export const siteLabel = (site: string): string =>
-  site === headOffice ? i18n.t("Head office") : site.replace(/(^|-)./g, (initial) => initial.toUpperCase());
+// siteLabel spells a site like the territory of the same name, if useTerritories has loaded that.
+export function siteLabel(site: string): string {
+  if (site === headOffice) return i18n.t("Head office");
+  const territories = queryClient.getQueryData<{ name: string }[]>(["list", "territory", "all"]);
+  const name = territories?.find((t) => slug(t.name) === site)?.name ?? site;
+  return name.replace(/(^|-)./g, (initial) => initial.toUpperCase());
+}
 
 // decisionLabel names a bulk decision in favor of a site or, without one, the dismissal of the items.
 export function decisionLabel(site: string): string {
