@@ -76,8 +76,15 @@ export function Problems({ status }: { status: Status }) {
       {problems?.map((problem) => {
         if (shownElsewhere.includes(problem.code)) return null;
         const Explanation = explanations[problem.code] ?? Untranslated;
+        const isForDesktop = !isAdmin && problem.code.startsWith("second_copy_"); // it concerns staff near the server
         return (
-          <Alert key={problem.code} color={problem.blocking ? "red" : "yellow"} mb="md" role="status">
+          <Alert
+            key={problem.code}
+            visibleFrom={isForDesktop ? "sm" : undefined}
+            color={problem.blocking ? "red" : "yellow"}
+            mb="md"
+            role="status"
+          >
             <Explanation problem={problem} />
           </Alert>
         );
