@@ -77,12 +77,18 @@ export function RecordBody({
       <Lines document={entity} item={item} lineEntity={lineEntity} canEdit={canEdit} onEditing={onEditingLines} />
     </Suspense>
   );
+  const files = (
+    <Suspense fallback={<RowsSkeleton />}>
+      <Files entity={name} id={item.id} />
+    </Suspense>
+  );
   return (
     <div className={css.body} data-focus={editingLines ? "lines" : focus} data-editing={editingAll || undefined}>
       <div className={css.main}>
         <Suspense>
           {(name === "case" || (name === "activity" && !hasThread)) && <Candidates entity={name} item={item} />}
         </Suspense>
+        {name === "case" && files}
         {focus === "details" && details}
         {focus === "lines" && lines}
         <Suspense>{hasThread && <Thread item={item} title={i18n.t("Conversation")} />}</Suspense>
@@ -128,9 +134,7 @@ export function RecordBody({
         {workflows}
         <Suspense>{name === "account" && <AccountSuggestions account={item.id} />}</Suspense>
         <Related entity={entity} id={item.id} title={title} exclude={shownElsewhere} />
-        <Suspense fallback={<RowsSkeleton />}>
-          <Files entity={name} id={item.id} />
-        </Suspense>
+        {name !== "case" && files}
       </div>
     </div>
   );
