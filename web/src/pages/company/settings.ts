@@ -5,7 +5,6 @@ import { queryClient, useCompanyCurrency, useSchema, useStatus } from "../../api
 import { etagOf } from "../../api/records";
 import { type Site, useSites } from "../../api/sites";
 import type { Item } from "../../api/types";
-import { activateLanguage, type Language, languages } from "../../locales";
 
 const letterheadFields = ["name", "logo", "tax_number", "registration", "bank_details", "footer"] as const;
 const addressParts = ["street", "city", "state", "postal_code"] as const;
@@ -73,5 +72,4 @@ export async function saveCompany(
   // The letterhead goes last, because the setup ends when there is one.
   for (const queryKey of [["schema"], ["list", "site"], ["list", "letterhead"]])
     await queryClient.invalidateQueries({ queryKey });
-  if (differs("language") && next.language in languages) await activateLanguage(next.language as Language);
 }
