@@ -48,7 +48,7 @@ func Receivables(rd *app.Reader, q api.ReceivablesQuery) (out api.ReceivablesRep
 			return out, app.Invalid("as_of", "%q is not a date; use the form 2026-03-31", app.Truncate(q.AsOf))
 		}
 	}
-	l := &ledger{rd: rd, day: crm.DateValue(day), open: map[crm.RecordID]crm.Value{}, agings: map[debtor]*aging{}}
+	l := newLedger(rd, crm.DateValue(day), crm.RecordID{})
 	if err := l.read(); err != nil {
 		return out, err
 	}
@@ -89,11 +89,16 @@ func (a *aging) row(currency string) api.ReceivableRow {
 
 // A ledger collects the items that were open at the end of a day. It keeps the first error in err.
 type ledger struct {
-	rd     *app.Reader
-	day    crm.Value                  // a Date
-	open   map[crm.RecordID]crm.Value // the balance on that day, by invoice
-	agings map[debtor]*aging
-	err    error
+	rd      *app.Reader
+	account crm.RecordID               // zero for all accounts
+	day     crm.Value                  // a Date
+	open    map[crm.RecordID]crm.Value // the balance on that day, by invoice
+	agings  map[debtor]*aging
+	err     error
+}
+
+func newLedger(rd *app.Reader, day crm.Value, account crm.RecordID) *ledger {
+	return &ledger{rd: rd, account: account, day: day, open: map[crm.RecordID]crm.Value{}, agings: map[debtor]*aging{}}
 }
 
 func (l *ledger) read() error {
@@ -126,6 +131,13 @@ func (l *ledger) require(entity, fields string) {
 func (l *ledger) forEach(entity, where string, fn func(crm.Row)) {
 	if l.err != nil {
 		return
+	}
+	if !l.account.IsZero() {
+		link := field.Account
+		if entity == "credit_note" {
+			link = "invoice.account"
+		}
+		where = link + ` == "` + l.account.String() + `" && (` + where + ")"
 	}
 	list, _, err := app.BuiltinList(l.rd.Schema(), entity, where, "")
 	if err == nil {

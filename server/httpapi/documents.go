@@ -22,6 +22,8 @@ func documentRoutes(cfg *Config) (routes []route) {
 		}
 	}
 	return withTag("documents", append(routes,
+		newRoute("GET /api/v1/account/{id}/statement", "download_account_statement", staff, app.AuditRead,
+			handleCall(d.Statement).withMediaTypes(document.MediaType), "Download an account's statement for a period as a PDF"),
 		newRoute("POST /api/v1/message_template/preview", "preview_template", staff, app.AuditRead,
 			handleRead("point", document.PreviewText), "Fill in the merge fields of a text for one record"),
 		newRoute("POST /api/v1/letters", "create_letters", staff, app.AuditExport, handleCall(d.CreateLetters),

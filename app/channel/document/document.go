@@ -1,5 +1,5 @@
-// Package document renders sales documents and letters as PDF files, logs letters on the timeline, and queues faxes.
-// It needs only the data of its own node. See docs/internals/design/0044-templates-and-documents.md.
+// Package document renders sales documents, statements and letters as PDF files, logs letters on the timeline, and queues
+// faxes. It needs only the data of its own node. See docs/internals/design/0044-templates-and-documents.md.
 package document
 
 import (
@@ -59,8 +59,8 @@ func (r Renderer) salesPages(ctx context.Context, c *app.Call, ref app.Ref, lang
 	if !Supports(ref.Entity) {
 		return "", nil, app.Invalid("entity", "only a quote, an order, an invoice or a credit note has a PDF")
 	}
-	if language != "" && !slices.Contains(i18n.Languages, locale.Parse(language).Language()) {
-		return "", nil, app.Invalid("language", "documents are not translated into %q; use en, fr, es or sk", app.Truncate(language))
+	if err := checkLanguage(language); err != nil {
+		return "", nil, err
 	}
 	d, err := app.Query(ctx, c, func(rd *app.Reader) (*salesDocument, error) { return readSales(rd, ref, language) })
 	if err != nil {
@@ -75,6 +75,13 @@ func (r Renderer) salesPages(ctx context.Context, c *app.Call, ref app.Ref, lang
 		pages, err = d.layOut(t)
 	}
 	return d.name(), pages, err
+}
+
+func checkLanguage(language string) error {
+	if language != "" && !slices.Contains(i18n.Languages, locale.Parse(language).Language()) {
+		return app.Invalid("language", "documents are not translated into %q; use en, fr, es or sk", app.Truncate(language))
+	}
+	return nil
 }
 
 // firstLocale returns the first valid tag, or English.

@@ -83,20 +83,27 @@ func readSales(rd *app.Reader, ref app.Ref, language string) (*salesDocument, er
 	return d, nil
 }
 
-// setLanguage chooses the texts and formats. The reader's languages never apply to an issued document. A language without a
-// region gets the seller's, unless it was requested.
+// setLanguage chooses the texts and formats. The reader's languages never apply to an issued document.
 func (d *salesDocument) setLanguage(requested, readerLanguages string) {
-	tags := []string{requested, d.buyer.Language}
+	tags := []string{d.buyer.Language}
 	if !d.buyer.isStored {
 		tags = append(tags, i18n.PreferredLanguages("", readerLanguages)...)
 	}
-	d.locale = firstLocale(tags...)
-	if d.texts = i18n.AppTexts(d.locale.Language()); d.texts.Language != d.locale.Language() {
-		d.locale = locale.English
+	d.locale, d.texts = d.stationery.language(requested, tags...)
+}
+
+// language returns the formats and texts of the first valid tag. A language without a region gets the seller's, unless it
+// was requested.
+func (s stationery) language(requested string, tags ...string) (locale.Locale, *i18n.Texts) {
+	l := firstLocale(append([]string{requested}, tags...)...)
+	texts := i18n.AppTexts(l.Language())
+	if texts.Language != l.Language() {
+		l = locale.English
 	}
-	if region := phone.Region(d.stationery.country); requested == "" && region != "" && string(d.locale) == d.locale.Language() {
-		d.locale += locale.Locale("-" + region)
+	if region := phone.Region(s.country); requested == "" && region != "" && string(l) == l.Language() {
+		l += locale.Locale("-" + region)
 	}
+	return l, texts
 }
 
 func (d *salesDocument) buyerTaxNumber() taxid.Number {

@@ -9,6 +9,7 @@ import { ReportExportMenu } from "../../ui/report/ReportExportMenu";
 import { formatMoney } from "../../ui/Value";
 import { Analysis } from "./Analysis";
 import { type Column, DataTable } from "./DataTable";
+import { StatementButton } from "./StatementButton";
 import { useAnalysis } from "./useAnalysis";
 
 type Row = Api["ReceivableRow"];
@@ -49,6 +50,11 @@ export default function ReceivablesTab() {
     amountColumn(i18n.t("Over 90 days overdue"), (row) => row.overdue[3]),
     amountColumn(i18n.t("Unapplied credit"), (row) => row.credit),
     amountColumn(i18n.t("Balance"), (row) => row.balance),
+    {
+      label: i18n.t("Statement of account"),
+      cell: ({ account }) =>
+        account && <StatementButton id={account.id} title={account.title ?? ""} lastDay={query.data?.data.as_of} />,
+    },
   ];
   return (
     <Analysis query={query}>

@@ -5,7 +5,7 @@ import { type ReactNode, Suspense, useState } from "react";
 import { useBookmarked } from "../../api/bookmarks";
 import { useCanCreate } from "../../api/currentUser";
 import { downloadPdf } from "../../api/download";
-import { queryClient } from "../../api/hooks";
+import { queryClient, useEntity } from "../../api/hooks";
 import { etagOf, removeRecord } from "../../api/records";
 import { useSidebar } from "../../api/sidebar";
 import type { Entity, Item } from "../../api/types";
@@ -30,6 +30,7 @@ import css from "./record.module.css";
 const ConvertLead = lazy(() => import("./ConvertLead").then((m) => ({ default: m.ConvertLead })));
 const LetterDialog = lazy(() => import("../letters/LetterDialog").then((m) => ({ default: m.LetterDialog })));
 const FaxDialog = lazy(() => import("../letters/FaxDialog").then((m) => ({ default: m.FaxDialog })));
+const StatementDialog = lazy(() => import("../letters/StatementDialog"));
 const MergeDialog = lazy(() => import("./MergeDialog").then((m) => ({ default: m.MergeDialog })));
 const DeleteDialog = lazy(() => import("../../ui/Dependents").then((m) => ({ default: m.DeleteDialog })));
 const ShareDialog = lazy(() => import("./ShareDialog").then((m) => ({ default: m.ShareDialog })));
@@ -49,7 +50,7 @@ interface Props {
 
 // RecordHeader shows a record's title, its key figures and the actions that apply to the whole record.
 export function RecordHeader({ entity, item, title, locked, onEdit, status, actions, figures, children }: Props) {
-  const [dialog, setDialog] = useState<"share" | "merge" | "letter" | "fax" | "delete">();
+  const [dialog, setDialog] = useState<"share" | "merge" | "letter" | "fax" | "statement" | "delete">();
   const deleteRecord = useMutation({
     mutationFn: () => removeRecord(entity.name, item.id, etagOf(item)),
     onSuccess: () => queryClient.invalidateQueries({ queryKey: ["item", entity.name, item.id] }),
@@ -58,6 +59,7 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
   const [follows, setFollow] = useBookmarked("follow", entity.name);
   const canFollow = useCanCreate()("follow");
   const canWriteLetter = useCanCreate()("activity") && hasRecipient(entity.name);
+  const hasStatement = useEntity("payment") !== undefined && entity.name === "account";
   const download = useDownload(() => downloadPdf(entity.name, item.id, title));
   const { territory, erased } = useSidebar(entity.name, item.id);
   const following = follows.has(item.id);
@@ -146,6 +148,9 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
             </Menu.Target>
             <Menu.Dropdown>
               {hasPdf(entity.name) && <Menu.Item onClick={() => download.mutate()}>{i18n.t("Download PDF")}</Menu.Item>}
+              {hasStatement && (
+                <Menu.Item onClick={() => setDialog("statement")}>{i18n.t("Statement of account")}…</Menu.Item>
+              )}
               {canWriteLetter && (
                 <>
                   <Menu.Item onClick={() => setDialog("letter")}>{i18n.t("Write letter")}…</Menu.Item>
@@ -190,6 +195,7 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
           <LetterDialog selection={{ entity: entity.name, records: [item.id] }} name={title} onClose={close} />
         )}
         {dialog === "fax" && <FaxDialog entity={entity.name} record={item.id} title={title} onClose={close} />}
+        {dialog === "statement" && <StatementDialog id={item.id} title={title} onClose={close} />}
         {dialog === "delete" && (
           <DeleteDialog
             entity={entity.name}

@@ -1,0 +1,36 @@
+package httpapi_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestStatement_ExplainsTheBalanceInEachCurrency(t *testing.T) {
+	m, _, account, contact := newDocumentServer(t)
+	invoice := func(date, total, more string) string {
+		const format = `{"account":%q,"contact":%q,"status":"issued","invoice_date":%q,"total":%q%s}`
+		return m.create(t, "system", "invoice", format, account, contact, date, total, more)
+	}
+	pay := func(invoice, date, amount string) {
+		m.create(t, "system", "payment", `{"invoice":%q,"payment_date":%q,"amount":%q}`, invoice, date, amount)
+	}
+	august, september := invoice("2026-08-31", "100.00 EUR", ""), invoice("2026-09-01", "200.00 EUR", "")
+	pay(august, "2026-09-02", "130.00 EUR")
+	pay(august, "2026-09-03", "-30.00 EUR")
+	m.create(t, "system", "credit_note", `{"invoice":%q,"status":"issued","credit_date":"2026-09-30","total":"15.00 EUR"}`, september)
+	pay(september, "2026-10-01", "185.00 EUR")
+	invoice("2026-07-01", "70.00 GBP", "")
+	invoice("2026-09-10", "400.00 GBP", `,"payment_status":"settled"`) // in another system
+	other := m.create(t, "system", "account", `{"name":"Other"}`)
+	m.create(t, "system", "invoice", `{"account":%q,"status":"issued","invoice_date":"2026-09-05","total":"9.00 EUR"}`, other)
+
+	path := "/api/v1/account/" + account + "/statement?to=2026-09-30"
+	text := func(path string) string {
+		return strings.Join(pdfPages(t, "statement", []byte(m.do(t, "system", "GET", path, "", 200))), "|")
+	}
+	wantTexts(t, text(path+"&language=en"), "Acme|5 rue Neuve", "Opening balance|September 1, 2026|€100.00", "|€200.00|€300.00|Payment",
+		"|-€130.00|€170.00|Refund", "|€30.00|€200.00|Credit note", "|-€15.00|€185.00|Closing balance €185.00",
+		"|£400.00|£470.00|Other payments and credits|-£400.00|£70.00|Closing balance £70.00")
+	wantTexts(t, text(path), "Relevé de compte")
+	m.do(t, "system", "GET", path+"&from=2026-10-01", "", 400)
+}
