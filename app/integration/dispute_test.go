@@ -201,6 +201,27 @@ func TestDismissal_WorkIsOneItem(t *testing.T) {
 	}
 }
 
+func TestDismissal_IsNotDiscardedInPart(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	ivo, cashier := addColleague(t, hq, branch, "ivo", "sales"), addColleague(t, hq, branch, "eva", "billing")
+	account := ivo.add(t, "account", api.Fields{"name": "Marram"})
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	sellRope(t, ivo, cashier, account)
+	hq.Patch(t, "user", ivo.id, api.Fields{"active": false})
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	_, reviewer := hq.AddUser(t, "billing", "hq")
+	item := openDisputes(t, reviewer, 1)[0]
+	if len(item.Actions) > 0 {
+		t.Errorf("billing is offered %q for work that includes an order", item.Actions)
+	}
+	servertest.WantCode(t, decideDispute(t, reviewer, item, "dismiss"), crm.CodeForbidden)
+	must(t, decideDispute(t, hq.Client, openDisputes(t, hq.Client, 1)[0], "apply"))
+	hq.WantCount(t, "payment", "", 1)
+}
+
 func TestDismissal_RefusedEditDoesNotBlockTheRest(t *testing.T) {
 	t.Parallel()
 	hq, branch := servertest.NewPair(t)

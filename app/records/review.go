@@ -34,6 +34,9 @@ func (q *reviewQueue) describe(entries []*crm.Record) (api.ReviewItem, error) {
 	if err == nil {
 		err = describeHeld(rd, entries, &item)
 	}
+	if i := slices.Index(item.Actions, "dismiss"); i >= 0 && len(entries) > 1 && d.checkDiscard(rd) != nil {
+		item.Actions = slices.Delete(item.Actions, i, i+1)
+	}
 	item.Site, item.Money = q.sites[item.Node], slices.ContainsFunc(entries, q.isAboutMoney)
 	d.addValues(&item)
 	for _, side := range []*crm.Side{item.Kept, item.Lost, item.Base} {

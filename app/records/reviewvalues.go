@@ -35,6 +35,19 @@ func (d *dispute) holdsEdits() bool {
 	return kind == "parked" || kind == "rejected"
 }
 
+// checkDiscard returns an error if the item holds an edit that the caller may not discard.
+func (d *dispute) checkDiscard(rd *app.Reader) error {
+	if !d.holdsEdits() {
+		return nil
+	}
+	for _, entry := range d.entries {
+		if err := rd.PrecheckOps([]crm.Op{closingOp(rd, entry, "dismiss")}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // ReviewValuesInput is the input of ListReviewValues.
 type ReviewValuesInput struct {
 	app.ByID
@@ -239,9 +252,15 @@ func (d *dispute) valueOps(rd *app.Reader, raw json.RawMessage) ([]crm.Op, error
 	return []crm.Op{{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec), Cells: cells}}, err
 }
 
-// closingEdits returns the edits that apply ops and close the entries that the caller may close. The first edit has
-// the ops and the newest entries, so nothing closes if the ops are refused. decision is "" if there is no undo.
+// closingEdits returns the edits that apply ops and close the entries that the caller may close. Held edits are
+// discarded together or not at all. The first edit has the ops and the newest entries, so nothing closes if the ops are
+// refused. decision is "" if there is no undo.
 func (d *dispute) closingEdits(rd *app.Reader, action, decision string, ops []crm.Op) ([]crm.Request, error) {
+	if action == "dismiss" {
+		if err := d.checkDiscard(rd); err != nil {
+			return nil, err
+		}
+	}
 	var closing []crm.Op
 	for _, entry := range slices.Backward(d.entries) {
 		op := closingOp(rd, entry, action)

@@ -195,7 +195,7 @@ test("a manager accepts a dismissed user's work, completes a blocked edit, and i
   await page.getByRole("button", { name: "Cancel" }).click();
   await card.getByRole("button", { name: "Discard this work" }).click();
   await page.getByRole("alert", { name: "will not be saved" }).waitFor();
-  await page.getByRole("button", { name: "Resolve 1 item" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Discard this work" }).click();
   await card.waitFor({ state: "detached" });
   await page.getByRole("button", { name: "Undo", exact: true }).click();
   await card.getByRole("button", { name: "Accept this work" }).click();
@@ -204,7 +204,7 @@ test("a manager accepts a dismissed user's work, completes a blocked edit, and i
   await single.getByText("Boss (now: empty)").waitFor();
   expect(await single.textContent()).not.toMatch(/Owner|Last name/);
   await single.getByRole("button", { name: "Discard this work" }).click();
-  await page.getByRole("button", { name: "Resolve 1 item" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Discard this work" }).click();
   await single.waitFor({ state: "detached" });
   const imported = page.getByRole("article").filter({ hasText: "Keel" });
   await imported.getByLabel("Keel · Email").fill("keel");

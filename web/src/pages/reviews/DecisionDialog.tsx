@@ -82,7 +82,9 @@ export default function DecisionDialog({ filter, site, onClose }: Props) {
                 loading={decide.isPending}
                 onClick={() => decide.mutate(preview, { onSuccess: ({ skipped }) => skipped.length > 0 || onClose() })}
               >
-                {i18n.t("{n, plural, one {Resolve # item} other {Resolve # items}}", { n: preview.tokens.length })}
+                {filter.item
+                  ? i18n.t("Discard this work")
+                  : i18n.t("{n, plural, one {Resolve # item} other {Resolve # items}}", { n: preview.tokens.length })}
               </Button>
             )}
           </Group>

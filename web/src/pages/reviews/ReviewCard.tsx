@@ -133,8 +133,8 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
             )}
           </Text>
         ) : null}
-        {!item.actions?.length && (
-          <Text size="sm">{i18n.t("Someone who can edit these records must resolve this item.")}</Text>
+        {(!item.actions?.length || (item.work && !actions.includes("apply"))) && (
+          <Text size="sm">{i18n.t("Ask a manager or an administrator to resolve this item.")}</Text>
         )}
         <ErrorAlert error={error instanceof Problem ? describeError(error, entity) : error} />
         {choices.length > 0 && (
