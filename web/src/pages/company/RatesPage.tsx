@@ -5,7 +5,8 @@ import { useMemo, useState } from "react";
 import { fetchPage } from "../../api/client";
 import { queryClient, useCompanyCurrency, useEntity } from "../../api/hooks";
 import { createRecord, etagOf, updateRecord } from "../../api/records";
-import type { Field, Item } from "../../api/types";
+import type { Field, Item, Money } from "../../api/types";
+import { fetchAll } from "../../api/users";
 import { isoDate } from "../../ui/dates";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
@@ -93,33 +94,49 @@ function isSameRate(text: string, base: string, rate: number): boolean {
   return Math.abs((currency === base ? ratio : 1 / ratio) / rate - 1) < 1e-12;
 }
 
-// KeptRates lists the issued invoices of the period that starts on day, and that keep a rate other than the saved one.
-function KeptRates({ base, currency, day, rate }: { base: string; currency: string; day: string; rate: string }) {
+const recentDays = 92; // a branch that was offline can deliver an invoice long after its rate was replaced
+
+// invoicesWithOtherRate returns the invoices since a day that were issued with another rate than their date now has.
+async function invoicesWithOtherRate(base: string, since: string, signal: AbortSignal): Promise<Item[]> {
+  const filter = `status == "issued" && payment_status != "credited" && issued_rate != null && invoice_date >= date("${since}")`;
+  const fields = "number,invoice_date,total,issued_rate";
+  const invoices = await fetchAll("invoice", { filter, fields, sort: "-invoice_date" }, signal);
+  const currencyOf = (invoice: Item) => (invoice.total as Money | undefined)?.currency ?? base;
+  const rates: Item[] = []; // the latest first, for each currency
+  for (const currency of new Set(invoices.map(currencyOf))) {
+    const later = `base == "${base}" && currency == "${currency}" && valid_from > date("${since}")`;
+    rates.push(...(await fetchAll("exchange_rate", { filter: later, sort: "-valid_from" }, signal)));
+    const first = await rateOn(base, currency, since);
+    if (first) rates.push(first);
+  }
+  return invoices.filter((invoice) => {
+    const day = String(invoice.invoice_date);
+    const current = rates.find((r) => r.currency === currencyOf(invoice) && String(r.valid_from) <= day);
+    return current && !isSameRate(String(invoice.issued_rate), base, Number(current.rate));
+  });
+}
+
+const maxListed = 50;
+
+// KeptRates lists the invoices that keep an outdated rate: the recent ones, and those since the day of a saved rate.
+function KeptRates({ base, day }: { base: string; day?: string }) {
+  const recent = isoDate(new Date(), -recentDays);
+  const since = day && day < recent ? day : recent;
   const { data, error } = useQuery({
-    queryKey: ["list", "invoice", "kept rates", base, currency, day, rate],
-    queryFn: async ({ signal }) => {
-      const later = `base == "${base}" && currency == "${currency}" && valid_from > date("${day}")`;
-      const [next] = (await fetchPage("exchange_rate", { filter: later, sort: "valid_from", limit: 1 }, signal)).items;
-      const filter = [
-        `status == "issued" && total.currency == "${currency}" && invoice_date >= date("${day}")`,
-        `issued_rate != null && issued_rate != "1 ${base} = ${Number(rate)} ${currency}"`,
-        ...(next ? [`invoice_date < date("${String(next.valid_from)}")`] : []),
-      ].join(" && ");
-      const page = await fetchPage("invoice", { filter, sort: "invoice_date" }, signal);
-      return { ...page, items: page.items.filter((r) => !isSameRate(String(r.issued_rate), base, Number(rate))) };
-    },
+    queryKey: ["list", "invoice", "kept rates", base, since],
+    queryFn: ({ signal }) => invoicesWithOtherRate(base, since, signal),
     enabled: useEntity("invoice") !== undefined,
   });
-  if (!data?.items.length) return <ErrorAlert error={error} />;
+  if (!data?.length) return <ErrorAlert error={error} />;
   return (
     <Alert color="orange" title={i18n.t("These invoices keep the rate that they were issued with")}>
       {i18n.t("To correct one, void or credit it, and issue it again.")}
       <Rows>
-        {data.items.map((r) => (
+        {data.slice(0, maxListed).map((r) => (
           <Row key={r.id} to={`/invoice/${r.id}`} title={String(r.number ?? "")} end={String(r.issued_rate ?? "")} />
         ))}
       </Rows>
-      {data.next && "…"}
+      {data.length > maxListed && "…"}
     </Alert>
   );
 }
@@ -192,7 +209,7 @@ function RateForm({ base, dateField }: { base: string; dateField: Field }) {
           </Stack>
         </Fieldset>
       </Card>
-      {saved && <KeptRates {...saved} />}
+      <KeptRates base={base} day={saved?.day} />
       {unusual && (
         <ActionDialog
           title={i18n.t("Check the rate")}
