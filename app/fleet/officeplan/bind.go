@@ -122,9 +122,12 @@ func (p *Plan) withOfficeNames(c planfile.Cluster) planfile.Cluster {
 	return c
 }
 
+// cloudSiteSuffix ends the name of the site of a cloud region.
+const cloudSiteSuffix = "-cloud"
+
 // isCloud reports whether a site of the cluster is the cloud region in a city of p, rather than the office there.
 func (p *Plan) isCloud(site, city string) bool {
-	return p.office(city).Name == "" || strings.HasSuffix(site, "-cloud")
+	return p.office(city).Name == "" || strings.HasSuffix(site, cloudSiteSuffix)
 }
 
 // costOf returns the monthly cost of an existing node.

@@ -18,6 +18,8 @@ const MaxCities = 500
 type List struct {
 	offices []listedOffice // one for each city, in the order of the file
 	notes   []string       // how the file was interpreted
+
+	currentHeadOffice *int // index in offices; see KeepHeadOffice
 }
 
 // A listedOffice stands for all offices in one city, or for a cloud region.

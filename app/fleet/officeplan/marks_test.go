@@ -82,6 +82,29 @@ func clusterOf(masters, replicas string) planfile.Cluster {
 	return c
 }
 
+func TestMake_KeepsTheHeadOfficeOfACluster(t *testing.T) {
+	for _, tc := range []struct{ list, masters, want string }{
+		{fiveOffices(), "Leeds", "Leeds"},
+		{fiveOffices(",22", ",22,,,,yes"), "Leeds", "Singapore"},
+		{fiveOffices(), "Madrid", "London"},
+	} {
+		list, err := Read([]byte(tc.list), "EUR")
+		if err != nil {
+			t.Fatal(err)
+		}
+		list.KeepHeadOffice(clusterOf(tc.masters, "Nairobi"))
+		p, err := Make(t.Context(), list, Defaults())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range p.Nodes {
+			if n.Role != Replica && n.Office != tc.want {
+				t.Errorf("with masters in %s, the plan has one in %s, want %s", tc.masters, n.Office, tc.want)
+			}
+		}
+	}
+}
+
 func TestBind_OutcomesAndConsent(t *testing.T) {
 	marked := fiveOffices(",4", ",4,yes")
 	fresh, allReplicas := clusterOf("London", ""), clusterOf("London", "Leeds Nairobi Kampala Singapore")

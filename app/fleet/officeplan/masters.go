@@ -4,12 +4,38 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/fleet/atlas"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 )
 
-// headOffice returns the index of the office that is marked as the head office, or else of the largest.
+// MarksHeadOffice reports whether the list says which office is the head office.
+func (l *List) MarksHeadOffice() bool {
+	return slices.ContainsFunc(l.offices, func(o listedOffice) bool { return o.HeadOffice })
+}
+
+// KeepHeadOffice makes the office with the cluster's oldest voter the default head office. It reports false if no
+// listed office has a voter.
+func (l *List) KeepHeadOffice(c planfile.Cluster) bool {
+	for _, n := range c.Nodes {
+		if !n.Voter || strings.HasSuffix(n.Site, cloudSiteSuffix) {
+			continue
+		}
+		cities := atlas.Named(cmp.Or(n.City, c.Offices[n.Site].City, n.Site))
+		if i := slices.IndexFunc(l.offices, func(o listedOffice) bool { return !o.Cloud && slices.Contains(cities, o.city) }); i >= 0 {
+			l.currentHeadOffice = &i
+			return true
+		}
+	}
+	return false
+}
+
+// headOffice returns the index of the office that is marked as the head office, or else of the cluster's, or else of the largest.
 func (l *List) headOffice() (index int) {
+	if l.currentHeadOffice != nil && !l.MarksHeadOffice() {
+		return *l.currentHeadOffice
+	}
 	for i, o := range l.offices {
 		if o.HeadOffice {
 			return i

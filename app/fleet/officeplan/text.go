@@ -170,7 +170,11 @@ func (p *Plan) assumptions(list *List) (out []string) {
 		"An hour of waiting costs %g %s (--hourly-cost).",
 		FormatAmount(float64(o.Requests)), workingDays, o.HourlyCost, o.Currency)
 	if hq := list.offices[list.headOffice()]; !hq.HeadOffice {
-		add("The head office is %s, the largest office (column head office).", hq.name())
+		reason := "the largest office"
+		if list.currentHeadOffice != nil {
+			reason = "as in the running cluster"
+		}
+		add("The head office is %s, %s (column head office).", hq.name(), reason)
 	}
 	add("The cluster has %s (--masters), only at the head office, in cloud regions or where the list allows it (columns cloud, masters).",
 		count(o.Masters, "master", "masters"))

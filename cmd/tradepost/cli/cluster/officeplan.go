@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -86,6 +87,7 @@ func planOffices(ctx context.Context, c *cli.Env, name, to string, flags officeF
 	if err != nil {
 		return err
 	}
+	keepHeadOffice(ctx, c, list)
 	limited, cancel := context.WithTimeout(ctx, p.timeLimit)
 	defer cancel()
 	plan, err := officeplan.Make(limited, list, flags.Options)
@@ -114,6 +116,28 @@ func planOffices(ctx context.Context, c *cli.Env, name, to string, flags officeF
 	}
 	defer c.Note("%s", next)
 	return printOfficePlan(c, plan)
+}
+
+// headOfficeTimeout limits the wait for a cluster, which a plan does not need.
+const headOfficeTimeout = 5 * time.Second
+
+// keepHeadOffice gives a list that marks no head office that of the cluster, if the user has a token for one.
+func keepHeadOffice(ctx context.Context, c *cli.Env, list *officeplan.List) {
+	if list.MarksHeadOffice() {
+		return
+	}
+	cl, err := c.Client()
+	if err != nil || cl.Token == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, headOfficeTimeout)
+	defer cancel()
+	const fallback = "The plan takes the largest office as the head office; to choose another, add the column head office."
+	if cluster, err := cl.Placement().PlannerInput(ctx); err != nil {
+		c.Note("Cannot ask %s for its head office: %s. %s", cl.BaseURL, cli.Sanitize(err.Error()), fallback)
+	} else if !list.KeepHeadOffice(cluster) {
+		c.Note("No office in the list has a master of the cluster at %s. %s", cl.BaseURL, fallback)
+	}
 }
 
 // readOfficeList reads a list of offices, and prints every problem in it.

@@ -39,7 +39,7 @@ columns are country, monthly cost and url, and these, with yes or no:
 
   unreliable   the link often fails: the office gets its own replica and serves no other
   nat          other offices cannot connect to it: it serves no other office
-  head office  hosts the masters (default: the largest office)
+  head office  hosts the masters (default: the running cluster's, or the largest office)
   cloud        the line is a cloud region, with 0 people, which may host masters
   masters      the office may host masters, which hold all data and the CA key
 
