@@ -53,6 +53,8 @@ func (ev stepEval) destinationProblem(roles ...discovery.Role) string {
 			switch n, problem := ev.nodes[site], ev.nodeProblem(site); {
 			case problem != "":
 				return problem
+			case n.URL == "" && n.RequestedURL != "":
+				return fmt.Sprintf("clients cannot be sent to %s: if %s is its URL, run `tradepost node approve %d`", site, n.RequestedURL, n.Node)
 			case n.URL == "":
 				return fmt.Sprintf("clients cannot be sent to %s: start it with --url and, for a branch, run `tradepost node approve %d`", site, n.Node)
 			case !n.Serves(role) || !ev.health.NodeStatus[n.Node].hasStarted():

@@ -125,6 +125,9 @@ func addPendingNodes(ctx context.Context, c *cli.Env, cl *client.Client, p api.P
 		c.Note("%s:", node.Name)
 		if node.Master && node.URL == "" && !token.LocalOnly {
 			c.Note("The plan gives this master no URL, so add --url https://NAME to its command.")
+		} else if token.URL == "" && !token.LocalOnly {
+			c.Note("The plan gives this branch no URL, so users will reach it at its local IP address. " +
+				"To use a name, add --url https://NAME to its command, and then approve it with `tradepost node approve`.")
 		}
 		if c.Format != cli.FormatTable { // standard output is one document, which is printed last
 			c.Note("%s", token.Command)
