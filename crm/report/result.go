@@ -159,6 +159,9 @@ func (r *run) rank(rows []slotRow, values [][]crm.Value) []slotRow {
 		sortRows(part, values, r.def.Sort, r.def.rates)
 		out = append(out, part[:min(len(part), r.def.Top)]...)
 	}
+	if len(r.dims) == 1 && len(r.def.Sort) > 0 && r.def.Sort[0].Column == 0 { // the parts are currencies, which must not split the order
+		sortRows(out, values, r.def.Sort, r.def.rates)
+	}
 	return out
 }
 

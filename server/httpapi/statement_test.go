@@ -34,3 +34,15 @@ func TestStatement_ExplainsTheBalanceInEachCurrency(t *testing.T) {
 	wantTexts(t, text(path), "Relevé de compte")
 	m.do(t, "system", "GET", path+"&from=2026-10-01", "", 400)
 }
+
+func TestPaymentsByMonth_AreInOrderAcrossCurrencies(t *testing.T) {
+	m, _, account, _ := newDocumentServer(t)
+	for date, amount := range map[string]string{"2020-01-10": "1.00 EUR", "2020-02-10": "1.00 GBP"} {
+		m.create(t, "system", "payment", `{"account":%q,"payment_date":%q,"amount":%q}`, account, date, amount)
+	}
+	const path = "/api/v1/reports?entity=payment&group=payment_date:month+as+month&measure=sum(amount)&currency=off&sort=-month&top=13"
+	body := m.do(t, "system", "GET", path, "", 200)
+	if _, after, _ := strings.Cut(body, "2020-02"); !strings.Contains(after, "2020-01") {
+		t.Errorf("got %s, want February before January", body)
+	}
+}
