@@ -36,7 +36,7 @@ type ExportOptions struct {
 	Format            string
 	Fields            []string // names; nil selects id, updated_at and the importable fields, or all for Parquet. vCards and calendars have a fixed set
 	Decrypted         bool     // the records contain decrypted values; otherwise encrypted fields are omitted
-	IncludeLinkTitles bool     // CSV and XLSX: add a column with the target's title after each link
+	IncludeLinkTitles bool     // CSV and XLSX: add a column with the target's title after each link; CSV also splits each amount
 	Raw               bool     // CSV only: do not escape text that a spreadsheet would treat as a formula
 
 	Zone *time.Location // for all-day events in a calendar, and for times in a workbook; nil is UTC
@@ -80,6 +80,7 @@ func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store
 	if o.Format == XLSX {
 		return newWorkbookWriter(c, o.Zone)
 	}
+	c.splitsAmounts = o.IncludeLinkTitles
 	out := &csvWriter{columns: c, w: csv.NewWriter(w), raw: o.Raw}
 	return out, out.w.Write(c.header())
 }
@@ -110,11 +111,17 @@ type columns struct {
 	fields  []*crm.Field
 	reader  func() *store.Reader // provides link titles; nil omits them
 	onTitle func(crm.RecordRef)
+
+	splitsAmounts bool // each amount is followed by its number and its currency, so that a spreadsheet can sum it
 }
 
-// titleSuffix ends the header of a column that shows a link target's title. Imports ignore such columns
-// and use the link.
-const titleSuffix = "_title"
+// These suffixes end the header of a column that shows a link target's title, or a part of an amount. Imports ignore
+// such columns, and use the link or the amount.
+const (
+	titleSuffix    = "_title"
+	numberSuffix   = "_as_number"
+	currencySuffix = "_in_currency"
+)
 
 func (c columns) hasTitle(f *crm.Field) bool { return c.reader != nil && f.Kind == crm.Link }
 
@@ -157,6 +164,9 @@ func (c columns) header() (out []string) {
 			out = append(out, f.Name)
 			if c.hasTitle(f) {
 				out = append(out, f.Name+titleSuffix)
+			}
+			if c.splitsAmounts && f.Money {
+				out = append(out, f.Name+numberSuffix, f.Name+currencySuffix)
 			}
 			continue
 		}
@@ -237,6 +247,13 @@ func (w *csvWriter) Add(rec *crm.Record) error {
 			w.cells = append(w.cells, exportedNumber(f, v))
 		default:
 			w.cells = append(w.cells, v.String())
+		}
+		if w.splitsAmounts && f.Money {
+			number, currency := "", ""
+			if v.Kind() == crm.Decimal {
+				number, currency = v.Number(), v.Currency()
+			}
+			w.cells = append(w.cells, number, currency)
 		}
 		if w.hasTitle(f) {
 			title, err := w.title(f, v)

@@ -79,8 +79,12 @@ var ErrorColumns = []string{"error_line", "error_code", "error", "error_columns"
 // isGenerated reports whether a column is informational and was added by an export or a file of failed
 // rows.
 func isGenerated(header []string, h string) bool {
-	link, ok := strings.CutSuffix(h, titleSuffix)
-	return slices.Contains(ErrorColumns, h) || ok && slices.Contains(header, link)
+	for _, suffix := range []string{titleSuffix, numberSuffix, currencySuffix} {
+		if source, ok := strings.CutSuffix(h, suffix); ok && slices.Contains(header, source) {
+			return true
+		}
+	}
+	return slices.Contains(ErrorColumns, h)
 }
 
 // newMapping maps the header to the entity's fields. The spec takes precedence over the names, labels and

@@ -41,7 +41,7 @@ type ExportInput struct {
 	Format string `query:"format" doc:"csv (the default), xlsx, parquet, jsonl, vcard, vcard3 or ical"`
 	Fields string `query:"fields" doc:"Columns to export; by default, id, updated_at and all importable fields, or all fields in parquet"`
 	Selection
-	Titles bool `query:"titles" doc:"In csv and xlsx, add a column with the title next to each link"`
+	Titles bool `query:"titles" doc:"In csv and xlsx, add a column with the title next to each link; in csv, also the number and currency of each amount"`
 	Raw    bool `query:"raw" doc:"In csv, do not escape text that a spreadsheet would run as formulas"`
 	Reveal bool `query:"reveal" doc:"Include encrypted values where the caller may reveal them; needs the header Tradepost-Reason"`
 }

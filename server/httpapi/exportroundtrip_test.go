@@ -142,3 +142,10 @@ func TestExport_ImportKeepsDifficultValues(t *testing.T) {
 		}
 	}
 }
+
+func TestExport_CSVHasAmountsAsNumbers(t *testing.T) {
+	m, _, account, _ := newDocumentServer(t)
+	m.create(t, "system", "payment", `{"account":%q,"payment_date":"2026-01-10","amount":"3960.13 AUD"}`, account)
+	wantTexts(t, m.do(t, "system", "GET", "/api/v1/export?entity=payment&fields=amount&titles=true", "", 200),
+		"amount,amount_as_number,amount_in_currency", "3960.13 AUD,3960.13,AUD")
+}
