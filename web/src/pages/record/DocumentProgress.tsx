@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
-import { useState } from "react";
+import { Suspense, useState } from "react";
 import { api } from "../../api/client";
 import { useCanCreate } from "../../api/currentUser";
 import { downloadPdf } from "../../api/download";
@@ -15,6 +15,7 @@ import { FieldValue, hasValue } from "../../ui/FieldValue";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { Input } from "../../ui/Input";
 import { fieldsNamed } from "../../ui/labels";
+import { lazy } from "../../ui/lazy";
 import { OrderShortfall } from "../../ui/OrderShortfall";
 import { RecordChip } from "../../ui/RecordChip";
 import { StepBar } from "../../ui/StepBar";
@@ -29,6 +30,8 @@ import { QuantitiesDialog } from "./QuantitiesDialog";
 import css from "./record.module.css";
 import { type Action, stepsOf } from "./steps";
 
+const MoveCreditDialog = lazy(() => import("./MoveCreditDialog"));
+
 const actionLabels: Record<Action, () => string> = {
   send: () => i18n.t("Mark as sent"),
   order: () => i18n.t("Accept and create order"),
@@ -39,6 +42,7 @@ const actionLabels: Record<Action, () => string> = {
   issue: () => i18n.t("Mark as issued"),
   pay: () => i18n.t("Record payment…"),
   refund: () => i18n.t("Record refund…"),
+  moveCredit: () => `${i18n.t("Move credit")}…`,
   credit: () => i18n.t("Create credit note…"),
   markShipped: () => i18n.t("Mark as shipped"),
   markDelivered: () => i18n.t("Mark as delivered"),
@@ -64,6 +68,7 @@ const createdBy: Partial<Record<Action, string>> = {
   return: "return_order",
   pay: "payment",
   refund: "payment",
+  moveCredit: "payment",
   credit: "credit_note",
 };
 
@@ -192,6 +197,9 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
       {(dialog === "pay" || dialog === "refund") && (
         <PaymentDialog invoice={item} refund={dialog === "refund"} onClose={() => setDialog(undefined)} />
       )}
+      <Suspense>
+        {dialog === "moveCredit" && <MoveCreditDialog invoice={item} onClose={() => setDialog(undefined)} />}
+      </Suspense>
       {(dialog === "void" || dialog === "cancel") && (
         <ActionDialog
           title={titleOf(document, item)}

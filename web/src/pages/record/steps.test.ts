@@ -16,9 +16,9 @@ test.each([
   [
     "invoice",
     { status: "issued", payment_status: "settled", paid: { amount: "9" }, balance: { amount: "-5" } },
-    ["refund", "print", "credit"],
+    ["refund", "moveCredit", "print", "credit"],
   ],
-  ["invoice", { status: "void", balance: { amount: "-5" } }, ["refund", "print"]],
+  ["invoice", { status: "void", balance: { amount: "-5" } }, ["refund", "moveCredit", "print"]],
   ["order", { status: "cancelled" }, []],
   ["return_order", { status: "announced" }, ["markReceived"]],
   ["return_order", { status: "received" }, ["credit"]],

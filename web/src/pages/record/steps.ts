@@ -13,6 +13,7 @@ export type Action =
   | "issue"
   | "pay"
   | "refund"
+  | "moveCredit"
   | "credit"
   | "markDelivered"
   | "markShipped"
@@ -43,7 +44,7 @@ export function stepsOf(entity: string, item: Item, invoices?: Item[]): { steps:
     state: typeof state === "string" ? state : state ? "done" : "open",
   });
   const draftStep = step(i18n.t("Draft"), true);
-  const refund: Action[] = isRefundDue(entity, item) ? ["refund"] : [];
+  const refund: Action[] = isRefundDue(entity, item) ? ["refund", "moveCredit"] : [];
   if (status === "void") return { steps: [draftStep, step(i18n.t("Voided"), true)], actions: [...refund, "print"] };
   switch (entity) {
     case "quote": {
