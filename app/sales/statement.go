@@ -77,7 +77,7 @@ func (l *ledger) entriesSince(from crm.Value) map[string][]StatementEntry {
 			entries[e.Amount.Currency()] = append(entries[e.Amount.Currency()], e)
 		})
 	}
-	const counted = `(` + catalog.UnallocatedPayments + ` || invoice != null && invoice.status != "draft")`
+	const counted = `(` + catalog.UnallocatedPayments + ` || invoice != null)`
 	read("invoice", `status == "issued"`, field.InvoiceDate, field.Total)
 	read("credit_note", `status == "issued"`, field.CreditDate, field.Total)
 	read("payment", counted, field.PaymentDate, field.Amount)
