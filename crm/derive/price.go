@@ -10,10 +10,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
-// Prepare returns ops with the default currency added to amounts that have none, and unit prices added to new lines
-// that have none. It uses the product's price for the document's price book, currency and date. The node that accepts
-// the edit calls it, so the price quoted to the customer holds even if head office has changed it in the meantime. If
-// there is nothing to add, it returns ops itself. today is the author's date, which applies to a document that has none.
+// Prepare returns ops with the default currency added to amounts that have none. It also adds the unit price to a new
+// line that has none, and to a patch that sets a line's product and clears its price. It uses the product's price for
+// the line's quantity and the document's price book, currency and date. The node that accepts the edit calls it, so the
+// price quoted to the customer holds even if head office has changed it in the meantime. If there is nothing to add, it
+// returns ops itself. today is the author's date, which applies to a document that has none.
 // An op that closes an opportunity also gets its owner; see closingOwner.
 func (Business) Prepare(v crm.View, intent string, ops []crm.Op, today crm.Value) ([]crm.Op, error) {
 	out, p := ops, pricing{view: v, ops: ops, today: today, isImport: crm.IsImportIntent(intent)}
@@ -72,7 +73,7 @@ func (p pricing) amountsFor(op *crm.Op) (out []crm.Input, err error) {
 		}
 		out = append(out, crm.Input{Field: in.Field, Value: money.OrIn(in.Value, currency)})
 	}
-	if op.Kind != crm.OpCreate || !e.isLine() {
+	if !e.isLine() || !p.mayPrice(e, op) {
 		return out, nil
 	}
 	price, err := p.priceOf(e, op)
@@ -80,6 +81,12 @@ func (p pricing) amountsFor(op *crm.Op) (out []crm.Input, err error) {
 		out = append(out, crm.Input{Field: f.ID, Value: price})
 	}
 	return out, err
+}
+
+// mayPrice reports whether op creates a line, or is a user's patch that lists the line's price, which may be Null.
+func (p pricing) mayPrice(line entity, op *crm.Op) bool {
+	isPrice := func(in crm.Input) bool { return line.FieldByID(in.Field) == line.Field(field.UnitPrice) }
+	return op.Kind == crm.OpCreate || op.Kind == crm.OpPatch && !p.isImport && slices.ContainsFunc(op.Cells, isPrice)
 }
 
 // priceOf returns the price of the line's product, or Null if the line is already priced or no price
@@ -91,11 +98,15 @@ func (p pricing) priceOf(line entity, op *crm.Op) (crm.Value, error) {
 		return crm.Value{}, nil
 	}
 	doc := entity{p.view.Schema().Entity(strings.TrimSuffix(line.Name, lineSuffix))}
-	terms, err := p.termsFor(doc, line.InputValue(op.Cells, line.Parent).Link())
+	edited, err := p.load(line.ID, op.Record)
 	if err != nil {
 		return crm.Value{}, err
 	}
-	terms.quantity = line.InputValue(op.Cells, field.Quantity)
+	terms, err := p.termsFor(doc, line.parent(edited))
+	if err != nil {
+		return crm.Value{}, err
+	}
+	terms.quantity = line.value(edited, field.Quantity)
 	best, err := p.bookPrice(price, line.InputValue(op.Cells, field.Product).Link(), terms)
 	if !best.IsNull() || err != nil {
 		return best, err

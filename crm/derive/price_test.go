@@ -62,3 +62,27 @@ func TestPrepare(t *testing.T) {
 		})
 	}
 }
+
+func TestPrepare_PricesASavedLineOnRequest(t *testing.T) {
+	fx := newFixture(t)
+	fx.mustAccept(fx.do("create product/net code=NET name=Net unit_price=9_EUR", "create price/1 product=net price=7_EUR min_quantity=10",
+		"create order/o account=acme currency=EUR order_date=2026-03-01", "create order_line/1 order=o quantity=33 unit_price=1_EUR"))
+	for patch, want := range map[string]string{
+		"product=net unit_price=":            "7 EUR",
+		"product=net unit_price= quantity=9": "9 EUR",
+		"product=net unit_price=2_EUR":       "2 EUR",
+		"product=net quantity=9":             "",
+		"unit_price=":                        "",
+	} {
+		ops := []crm.Op{fx.op("edit order_line/1 " + patch)}
+		fx.view(func(tx *store.Tx) {
+			got, err := (derive.Business{}).Prepare(tx, "test", ops, crm.Value{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if price := fx.schema.Entity("order_line").InputValue(got[0].Cells, "unit_price").String(); price != want {
+				t.Errorf("%s: price %q, want %q", patch, price, want)
+			}
+		})
+	}
+}

@@ -7,25 +7,29 @@ const button = (page: Page, name: string) => page.getByRole("button", { name, ex
 const waitForHeading = (page: Page, name: string) => page.getByRole("heading", { level: 1, name }).waitFor();
 const territory = "sydney";
 
-test("a typed price is kept when the product's price arrives late", async ({ page, create }) => {
-  // The server sets the price of a sample product from the price book. This product has no price book entry,
-  // so the page must fetch its unit price.
-  await create("product", { code: "MALLET", name: "Mallets", unit_price: "9.40 EUR" });
-  await page.goto("/app/quote/new");
-  const release = await holdRequests(page, /\/product\/.*unit_price/);
+test("a line shows the server's price for its quantity, unless a price is typed", async ({ page, create }) => {
+  const product = await create("product", { code: "MALLET", name: "Mallets", unit_price: "9.40 EUR" });
+  await create("price", { product, price: "8.15 EUR", min_quantity: "10" });
+  const account = {
+    id: await create("account", { name: "Mallet Mart", territory, currency: "EUR" }),
+    title: "Mallet Mart",
+  };
+  await page.goto(`/app/quote/new?account=${encodeURIComponent(JSON.stringify(account))}`);
+  const price = (n: number) => page.getByLabel(`price, line ${n}`);
   for (const n of [1, 2]) {
     await button(page, "Add line").click();
-    await page.getByLabel(`Product, line ${n}`).fill("Mallets");
+    if (n === 1) await price(n).fill("3.35");
+    await page.getByLabel(`Product, line ${n}`).first().fill("Mallets");
     await page.keyboard.press("Enter");
     await page.getByLabel(`Quantity, line ${n}`).and(page.locator(":focus")).waitFor();
   }
-  const price = (n: number) => page.getByLabel(`price, line ${n}`);
-  await price(1).fill("3.35");
-  await price(2).focus();
-  release();
-  await expect.poll(() => price(2).inputValue()).not.toBe("");
-  await page.keyboard.type("7");
-  expect([await price(1).inputValue(), await price(2).inputValue()]).toEqual(["3.35", "7"]);
+  const prices = () => Promise.all([1, 2].map((n) => price(n).inputValue()));
+  await expect.poll(prices).toEqual(["3.35", expect.stringMatching(/^9\.40?$/)]);
+  await page.getByLabel("Quantity, line 2").fill("20");
+  await expect.poll(prices).toEqual(["3.35", "8.15"]);
+  await button(page, "Save").click();
+  await button(page, "Edit lines").waitFor();
+  await page.getByLabel("Totals").getByText("166.35").first().waitFor();
 });
 
 test("a change made before the change stream opens is shown", async ({ cluster, page, create }) => {

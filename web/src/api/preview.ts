@@ -4,11 +4,6 @@ import { api } from "./client";
 import type { Op } from "./records";
 import type { Item } from "./types";
 
-// previewMutation returns the records as an edit would leave them, including computed totals. Nothing is
-// saved.
-export const previewMutation = async (ops: Op[]): Promise<Item[]> =>
-  (await api.post("/mutations/preview", { body: { ops } })).records;
-
 // useMutationPreview previews an edit as the user types. It keeps the last result until a newer one
 // arrives.
 export function useMutationPreview(ops: Op[] | undefined) {

@@ -107,7 +107,6 @@ function LoadedLines({ document, item, lineEntity, canEdit, onEditing, items }: 
       {open ? (
         <LinesEditor
           document={document}
-          id={item.id}
           account={item.account}
           lineEntity={lineEntity}
           currency={currency}
@@ -157,7 +156,6 @@ function TableHeader({ fields, open }: { fields: Field[]; open?: boolean }) {
 
 interface LinesEditorProps {
   document: Entity;
-  id: string;
   account: unknown; // the document's link
   lineEntity: Entity;
   currency: string;
@@ -165,7 +163,7 @@ interface LinesEditorProps {
 }
 
 // LinesEditor is the editable table of lines, with hints for its keyboard shortcuts.
-export function LinesEditor({ document, id, account, lineEntity, currency, editor }: LinesEditorProps) {
+export function LinesEditor({ document, account, lineEntity, currency, editor }: LinesEditorProps) {
   const sheet = useRef<SheetHandle>(null);
   const products = editor.sheet.rows.flatMap((row) => linkID({ ...row.item, ...row.typed }.product) ?? []);
   return (
@@ -176,10 +174,7 @@ export function LinesEditor({ document, id, account, lineEntity, currency, edito
           <Sheet
             ref={sheet}
             lineEntity={lineEntity}
-            document={document.name}
-            id={id}
             currency={currency}
-            documentOps={editor.documentOps}
             sheet={editor.sheet}
             preview={editor.preview}
             errors={editor.errors}

@@ -232,12 +232,16 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
         </Title>
         <LinesEditor
           document={entity}
-          id={id}
           account={typed.account}
           lineEntity={lineEntity}
           currency={currency}
           editor={editor}
         />
+        {!values.account && editor.sheet.rows.length > 0 && (
+          <Text size="sm" mt="xs">
+            {i18n.t("Choose an account to see prices and totals.")}
+          </Text>
+        )}
         <Totals document={entity} item={editor.documentPreview} />
         <LineAlerts editor={editor} />
         <Group gap="sm" mt="sm">

@@ -1,10 +1,9 @@
 import { i18n } from "@lingui/core";
 import { ActionIcon, Group, Table, Text, TextInput } from "@mantine/core";
-import { type ClipboardEvent, type KeyboardEvent, memo, type Ref, useImperativeHandle, useRef } from "react";
+import { type ClipboardEvent, type KeyboardEvent, memo, type Ref, useImperativeHandle, useRef, useState } from "react";
 import { flushSync } from "react-dom";
-import { api, fetchPage } from "../../api/client";
-import { previewMutation } from "../../api/preview";
-import { etagOf, type Op } from "../../api/records";
+import { fetchPage } from "../../api/client";
+import { etagOf } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
 import { Icon, type IconName } from "../../ui/Icon";
 import { type InputValue, isEmpty, toInputValue } from "../../ui/inputValue";
@@ -29,10 +28,7 @@ export interface SheetHandle {
 interface Props {
   ref: Ref<SheetHandle>;
   lineEntity: Entity;
-  document: string;
-  id: string;
   currency: string;
-  documentOps: Op[]; // ops that create the document, if it is not saved yet
   sheet: Rows;
   preview: Item[]; // the server's preview of the rows
   errors: Record<string, Record<string, string>>; // error messages by row key and field name
@@ -69,37 +65,20 @@ export function addLine(sheet: Rows, lineEntity: Entity) {
 }
 
 // Sheet renders the editable rows of a document's lines, with keyboard navigation.
-export function Sheet({ ref, lineEntity, document: name, id, currency, documentOps, sheet, preview, errors }: Props) {
+export function Sheet({ ref, lineEntity, currency, sheet, preview, errors }: Props) {
   const fields = columnsOf(lineEntity);
   const sheetRef = useRef(sheet);
   sheetRef.current = sheet;
   const hasField = (field: string) => lineEntity.fields.some((f) => f.name === field);
 
-  // applyProduct fills in a row from a product. A converted price, or one from a price book, is left for the
-  // server to set, so that it changes with the quantity and the currency.
-  const applyProduct = async (row: Row, product: { id: string; title: string }, moveFocus = true) => {
-    sheetRef.current.type(row, "product", product);
-    sheetRef.current.type(row, "description", product.title);
+  // applyProduct sets a row's product. Unless the user entered a price, the server chooses it.
+  const applyProduct = (row: Row, product: { id: string; title: string }, moveFocus = true) => {
+    const { rows, type } = sheetRef.current;
+    const hasOwnPrice = rows.find((r) => r.key === row.key)?.typed.own_price;
+    type(row, "product", product);
+    type(row, "description", product.title);
+    if (!hasOwnPrice) type(row, "unit_price", "");
     if (moveFocus) focusCell(row.key, "quantity");
-    if (!hasField("unit_price")) return;
-    const fields = { [name]: id, product: product.id, quantity: "1" };
-    const [productRecord, previewResult] = await Promise.all([
-      api
-        .get("/{entity}/{id}", { path: { entity: "product", id: product.id }, query: { fields: "unit_price" } })
-        .catch(() => undefined),
-      previewMutation([...documentOps, { op: "create", entity: lineEntity.name, fields }]).catch(() => []),
-    ]);
-    const listPrice = productRecord?.unit_price as Money | undefined;
-    const price =
-      (previewResult.find((r) => r.entity === lineEntity.name)?.unit_price as Money | undefined) ?? listPrice;
-    const isListPrice = price?.amount === listPrice?.amount && price?.currency === listPrice?.currency;
-    const currentRow = sheetRef.current.rows.find((r) => r.key === row.key);
-    if (currentRow?.typed.product !== product || currentRow.typed.unit_price !== row.typed.unit_price) return; // the user changed the row while the price was loading
-    const shouldFillPrice = price?.currency === currency && (isListPrice || row.item);
-    const typed = shouldFillPrice ? toInputValue({ ...amountField, money: false }, price.amount) : "";
-    flushSync(() => sheetRef.current.type(currentRow, "unit_price", typed));
-    const cell = findCellInput(row.key, "unit_price");
-    if (cell === document.activeElement) cell?.select(); // the next keystroke replaces the price
   };
 
   useImperativeHandle(ref, () => ({
@@ -117,19 +96,16 @@ export function Sheet({ ref, lineEntity, document: name, id, currency, documentO
     const namesJson = JSON.stringify(rows.slice(0, 300).map((r) => r.name));
     const products = await fetchPage("product", {
       filter: `code in ${namesJson} || name in ${namesJson}`,
-      fields: "code,name,unit_price",
+      fields: "code,name",
       limit: 500,
     }).catch(() => ({ items: [] as Item[] }));
     const values = rows.slice(0, 300).map(({ name = "", rest: _, ...cells }): Record<string, InputValue> => {
       const product = products.items.find((p) => p.code === name) ?? products.items.find((p) => p.name === name);
-      const price = product?.unit_price as Money | undefined;
       return {
         ...cells,
         description: cells.description ?? String(product?.name ?? name),
         ...(product && { product: { id: product.id, title: String(product.name) } }),
-        ...(price &&
-          !cells.unit_price &&
-          price.currency === currency && { unit_price: toInputValue({ ...amountField, money: false }, price.amount) }),
+        own_price: Boolean(cells.unit_price),
       };
     });
     const keys = flushSync(() => sheetRef.current.add(values, row));
@@ -225,6 +201,7 @@ const SheetRow = memo(function SheetRow({
   const cell = (name: string) => `${row.key}/${name}`;
   const label = (name: string) => i18n.t("{name}, line {n}", { name, n });
   const cellErrors = errors ?? {};
+  const [focused, setFocused] = useState(""); // the name of the field
   const product = row.typed.product === undefined ? row.item?.product : row.typed.product;
   const priced = previewResult ?? row.item; // undefined until the server has looked for a price
   const lacksPrice =
@@ -288,6 +265,8 @@ const SheetRow = memo(function SheetRow({
         const typed = cellValue(row, f);
         const previewPrice =
           f.name === "unit_price" ? (previewResult?.unit_price as Money | undefined)?.amount : undefined;
+        // The server's price is shown but never stored in the draft, so it follows every change.
+        const serverPrice = previewPrice ? String(toInputValue({ ...f, money: false }, previewPrice)) : "";
         return (
           <Table.Td key={f.name} data-label={f.label} className={css.number}>
             <TextInput
@@ -296,10 +275,15 @@ const SheetRow = memo(function SheetRow({
               autoComplete="off"
               aria-label={label(f.label)}
               data-cell={cell(f.name)}
-              value={String(typed ?? "")}
-              placeholder={previewPrice && String(toInputValue({ ...f, money: false }, previewPrice))}
+              value={String(typed ?? "") || (focused === f.name ? "" : serverPrice)}
+              placeholder={serverPrice}
               error={cellErrors[f.name]}
-              onChange={(e) => sheet.current.type(row, f.name, e.currentTarget.value)}
+              onFocus={() => setFocused(f.name)}
+              onBlur={() => setFocused("")}
+              onChange={({ currentTarget: { value } }) => {
+                sheet.current.type(row, f.name, value);
+                if (f.name === "unit_price") sheet.current.type(row, "own_price", value !== "");
+              }}
             />
           </Table.Td>
         );

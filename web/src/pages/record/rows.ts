@@ -17,7 +17,8 @@ const draftField = (name: string): Field => ({ id: 0, name, label: "", kind: "te
 
 // rowsOf combines a document's saved lines with the draft, in display order. The draft holds the row order
 // under "order" and each cell under "<row key>.<field>". The pseudo-field "gone" marks a removed line, and
-// "seen" holds the line's ETag from when it was first edited. "priced_in" is the currency of the typed price.
+// "seen" holds the line's ETag from when it was first edited. "priced_in" is the currency of the typed price,
+// and "own_price" marks a price that the user entered, as opposed to one copied from another document.
 export function rowsOf(items: Item[], draft: Pick<DraftState, "typed">): Row[] {
   const itemsByID = new Map(items.map((item) => [item.id, item]));
   const order = (draft.typed.order as string[] | undefined) ?? [];
@@ -145,6 +146,9 @@ export function opsOf(
   rows.forEach((row, i) => {
     const changed = line.fields.filter((f) => f.name in row.typed);
     const values = Object.fromEntries(changed.map((f) => [f.name, apiValue(f, row.typed[f.name] ?? null, currency)]));
+    // The server prices a saved line again if the patch clears the price and names the product.
+    const product = row.item?.product as { id: string } | undefined;
+    if (product && values.unit_price === null && !("product" in values)) values.product = product.id;
     if (hasLineNumbers && (reordered || !row.item) && Number(row.item?.line_number) !== i + 1)
       values.line_number = i + 1;
     if (Object.keys(values).length === 0) return;

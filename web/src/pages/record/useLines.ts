@@ -15,7 +15,6 @@ type RowErrors = Record<string, Record<string, string>>; // by row key and field
 
 export interface LinesState {
   sheet: Sheet;
-  documentOps: Op[];
   ops: Op[];
   preview: Item[];
   documentPreview?: Item; // preview of the document after saving
@@ -108,7 +107,6 @@ export function useLines({
   };
   return {
     sheet,
-    documentOps,
     ops,
     preview: preview.records,
     documentPreview: preview.records.find((r) => r.id === id),
