@@ -13,9 +13,11 @@ var copies = []struct{ entity, field, sourceEntity, sourceField string }{
 	{"stage_change", field.FromStage, "opportunity", field.Stage},
 	{"stage_change", field.ToStage, "opportunity", field.Stage},
 	{"invoice", field.ImportedTotal, "invoice", field.Total},
+	{"invoice", field.OtherTaxable, "invoice", field.Total},
 	{"invoice_line", field.TaxableAmount, "invoice_line", field.Amount},
 	{"invoice_line", field.TaxShare, "invoice_line", field.Amount},
 	{"credit_note", field.ImportedTotal, "credit_note", field.Total},
+	{"credit_note", field.OtherTaxable, "credit_note", field.Total},
 	{"credit_note_line", field.TaxableAmount, "credit_note_line", field.Amount},
 	{"credit_note_line", field.TaxShare, "credit_note_line", field.Amount},
 }

@@ -17,7 +17,7 @@ func creditNote() *crm.Entity {
 			choice(21, "status", "Status", required, defaultValue("draft"), billingDocumentStatus, alias("CreditNoteStatus")),
 			date(22, "credit_date", "Date", required, indexed, alias("Credit note date", "Credited on")),
 			text(31, "description", "Description", alias("Notes", "Comments", "Remarks")),
-			importedFlag(), importedTotal(), snapshot(), otherTax(),
+			importedFlag(), importedTotal(), snapshot(), otherTax(), otherTaxable(),
 		)}
 }
 

@@ -38,6 +38,10 @@ const (
 	toDate     = ", running(sum(total)) as to_date"
 	taxByRate  = "sum(taxable_amount), sum(tax_share) as tax"
 	eachTax    = "tax_rate, tax_code" // two countries can have the same percentage
+
+	// What no line has a share of: freight at a rate of its own, and imported documents without lines.
+	otherByRate = "sum(other_taxable), sum(other_tax) as tax"
+	hasOther    = issued + " && (other_taxable != null || other_tax != null)"
 )
 
 var (
@@ -49,6 +53,7 @@ var (
 var reportSettings = map[string]crm.Input{
 	"Invoiced by month": latestMonths, "Credited by month": latestMonths, "Payments by month": latestMonths,
 	"Tax invoiced by rate": separateCurrencies, "Tax credited by rate": separateCurrencies,
+	"Other charges invoiced by rate": separateCurrencies, "Other charges credited by rate": separateCurrencies,
 }
 
 // builtinDashboards are the dashboards of a new cluster.
@@ -109,8 +114,10 @@ var builtinDashboards = []struct {
 		{"Unallocated payments", "payment", "account", "sum(amount), count", UnallocatedPayments, "", "", "table", 2},
 		{"Tax invoiced by rate", "invoice_line", eachTax, taxByRate, "invoice." + issued, "invoice.invoice_date:last_month", "", "table", 2},
 		{"Tax credited by rate", "credit_note_line", eachTax, taxByRate, "credit_note." + issued, "credit_note.credit_date:last_month", "", "table", 2},
-		{"Invoiced by territory", "invoice", "issued_territory", netAndTax + ", sum(other_tax)", issued, "invoice_date:last_month", "", "table", 2},
-		{"Credited by territory", "credit_note", "invoice.issued_territory", netAndTax + ", sum(other_tax)", issued, "credit_date:last_month", "", "table", 2},
+		{"Other charges invoiced by rate", "invoice", "freight_tax_rate", otherByRate, hasOther, "invoice_date:last_month", "", "table", 2},
+		{"Other charges credited by rate", "credit_note", "freight_tax_rate", otherByRate, hasOther, "credit_date:last_month", "", "table", 2},
+		{"Invoiced by territory", "invoice", "issued_territory", netAndTax, issued, "invoice_date:last_month", "", "table", 2},
+		{"Credited by territory", "credit_note", "invoice.issued_territory", netAndTax, issued, "credit_date:last_month", "", "table", 2},
 		{"Aged receivables", "invoice", "account, (due_date-today):30 as days_until_due", "sum(balance) as open", OutstandingInvoices, "", "", "pivot", 4}}},
 }
 

@@ -37,6 +37,7 @@ func invoice() *crm.Entity {
 			text(172, "issued_rate", "Exchange rate at issue", maxBytes(80), derived), // a money.FixedRate
 			money(173, "opening_paid", "Opening amount paid", derived),
 			money(174, "opening_credited", "Opening amount credited", derived),
+			otherTaxable(),
 		)}
 }
 
@@ -59,6 +60,11 @@ func importedTotal() *crm.Field { return money(77, "imported_total", "Imported t
 // otherTax is the tax of an issued document that no line has a share of: that on freight at a rate of its own, and that
 // of an imported document beyond its lines.
 func otherTax() *crm.Field { return money(170, "other_tax", "Tax without a line", derived) }
+
+// otherTaxable is the net amount that no line has a share of; see otherTax.
+func otherTaxable() *crm.Field {
+	return money(175, "other_taxable", "Taxable amount without a line", derived)
+}
 
 // taxShares are a line's parts of what its issued document has at the line's tax rate.
 func taxShares() []*crm.Field {

@@ -63,8 +63,11 @@ func FreightTax(v crm.View, ops []crm.Op, i int, by Seller) (crm.Input, error) {
 	links := &linkReader{schema: s, load: recordsAfter(v, ops[:i+1])}
 	doc := links.record(e.Entity, op.Record)
 	isCopy := stored == nil && (doc.Has(field.Quote) || doc.Has(field.Order))
-	if !doc.Exists() || isCopy || doc.Has(field.FreightTaxRate) || links.follow(doc, field.Account).Has(field.TaxExemption) {
+	if !doc.Exists() || isCopy || doc.Has(field.FreightTaxRate) {
 		return crm.Input{}, links.err
+	}
+	if links.follow(doc, field.Account).Has(field.TaxExemption) {
+		return crm.Input{Field: rate.ID, Value: crm.DecimalValue(0, 0, "")}, links.err
 	}
 	percent := percentOf(s, sellersTax(links, v, doc, by))
 	if rate.Check(percent) != nil { // it has more decimal places than the field

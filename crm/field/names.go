@@ -293,6 +293,7 @@ const (
 	OtherEmails          = "other_emails"
 	OtherPhones          = "other_phones"
 	OtherTax             = "other_tax"
+	OtherTaxable         = "other_taxable"
 	Owner                = "owner"
 	Packages             = "packages"
 	Page                 = "page"

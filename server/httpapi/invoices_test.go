@@ -157,6 +157,20 @@ func TestInvoice_FreightTax(t *testing.T) {
 	}
 }
 
+func TestInvoice_TaxSummaryIncludesFreight(t *testing.T) {
+	m, _, account, _ := newDocumentServer(t)
+	m.do(t, "system", "PATCH", "/api/v1/account/"+account, `{"tax_exemption":"Export"}`, 200)
+	invoice := m.create(t, "system", "invoice", `{"account":%q,"invoice_date":"2026-03-05","currency":"GBP","freight":"10 GBP"}`, account)
+	m.create(t, "system", "invoice_line", `{"invoice":%q,"quantity":"1","unit_price":"100 GBP"}`, invoice)
+	path := "/api/v1/invoice/" + invoice
+	printed := func() string {
+		return pdfPages(t, "freight", []byte(m.do(t, "system", "GET", path+"/pdf", "", 200)))[0]
+	}
+	wantTexts(t, printed(), "0% tax on £110.00")
+	m.do(t, "system", "PATCH", path, `{"freight_tax_rate":null}`, 200)
+	wantTexts(t, printed(), "No tax on £10.00", "0% tax on £100.00")
+}
+
 func TestInvoice_LineTax(t *testing.T) {
 	m, _, account, _ := newDocumentServer(t)
 	m.create(t, "system", "tax_rate", `{"name":"Reduced","rate":"5.5","is_default":true}`)

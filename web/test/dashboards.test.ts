@@ -77,6 +77,13 @@ const taxByRate = (document: string, date: string) => ({
   group: (r: Item) => [r.tax_rate && Number(r.tax_rate), r.tax_code].join(),
   unconverted: true,
 });
+const otherByRate = (entity: string, date: string) => ({
+  entity,
+  value: money("freight"),
+  where: [issued, lastMonth(date), (r: Item) => r.freight !== undefined],
+  group: by("freight_tax_rate"),
+  unconverted: true,
+});
 const weighted = (r: Item) =>
   r.amount
     ? { ...(r.amount as Money), amount: String((Number((r.amount as Money).amount) * Number(r.probability)) / 100) }
@@ -170,6 +177,8 @@ const definitions: Record<string, Definition> = {
   },
   "Tax invoiced by rate": taxByRate("invoice", "invoice_date"),
   "Tax credited by rate": taxByRate("credit_note", "credit_date"),
+  "Other charges invoiced by rate": otherByRate("invoice", "invoice_date"),
+  "Other charges credited by rate": otherByRate("credit_note", "credit_date"),
   "Invoiced by territory": {
     entity: "invoice",
     where: [issued, lastMonth("invoice_date")],

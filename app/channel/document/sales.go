@@ -143,14 +143,14 @@ func (d *salesDocument) checkComplete(rd *app.Reader, unrestricted *store.Reader
 	}
 }
 
-// A tax is the net amount and the tax for one named rate.
+// A tax is the net amount and the tax for one named rate. rate is Null for what has no rate.
 type tax struct {
 	name              string
 	rate, net, amount crm.Value
 }
 
-// taxes breaks down the document's tax by percentage and name, using the calculation of its total. It returns nil if the result does
-// not add up to the stored tax, which can happen for an imported document.
+// taxes breaks down the document's net amount and tax by percentage and name, using the calculation of its total. It
+// returns nil if nothing has a rate, or if the result does not add up to the stored tax, as in some imported documents.
 func (d *salesDocument) taxes() (taxes []tax) {
 	whole := derive.Document{
 		Currency:       d.Value(field.Total).Currency(),
@@ -166,7 +166,13 @@ func (d *salesDocument) taxes() (taxes []tax) {
 	if stored := d.Value(field.TaxAmount); err != nil || stored.IsNull() || totals.Tax.Rat().Cmp(stored.Rat()) != 0 {
 		return nil
 	}
-	for _, t := range totals.Taxes {
+	for _, t := range whole.ByRate(totals) {
+		if t.Rate.IsNull() {
+			if t.Net.Int() != 0 && len(totals.Taxes) > 0 {
+				taxes = append(taxes, tax{net: t.Net, amount: t.Tax})
+			}
+			continue
+		}
 		applies := func(rate crm.Value) bool { return !rate.IsNull() && rate.Rat().Cmp(t.Rate.Rat()) == 0 }
 		byName := map[string][]derive.Line{}
 		for i, l := range d.lines {
@@ -182,14 +188,17 @@ func (d *salesDocument) taxes() (taxes []tax) {
 		}
 		// Tax is rounded once for each percentage. A name gets what its lines add, so that the rows sum to that amount.
 		var net, amount int64
-		for _, name := range slices.Sorted(maps.Keys(byName)) {
+		for i, name := range slices.Sorted(maps.Keys(byName)) {
 			part.Lines = append(part.Lines, byName[name]...)
 			sum, err := part.Totals()
 			if err != nil {
 				return nil
 			}
-			inCurrency := func(n int64) crm.Value { return crm.DecimalValue(n, t.Amount.Scale(), t.Amount.Currency()) }
+			inCurrency := func(n int64) crm.Value { return crm.DecimalValue(n, t.Tax.Scale(), t.Tax.Currency()) }
 			nextNet, nextAmount := sum.Total.Int()-sum.Tax.Int(), sum.Tax.Int()
+			if i == len(byName)-1 {
+				nextNet = t.Net.Int() // the discount is rounded once for the whole document
+			}
 			taxes = append(taxes, tax{name, t.Rate, inCurrency(nextNet - net), inCurrency(nextAmount - amount)})
 			net, amount = nextNet, nextAmount
 		}

@@ -204,6 +204,9 @@ var percentInName = regexp.MustCompile(`(\d+(?:[.,]\d+)?)\p{Zs}?%`)
 // taxLabel describes a tax. It does not repeat a percentage that the name has, or a name such as "TVA" that the
 // translation has.
 func (d *salesDocument) taxLabel(t tax) string {
+	if t.rate.IsNull() {
+		return d.texts.Say("No tax on {amount}", "amount", d.locale.Money(t.net))
+	}
 	say, values := d.texts.Say, []string{"rate", d.locale.Number(t.rate), "amount", d.locale.Money(t.net), "tax", t.name}
 	m := percentInName.FindStringSubmatch(t.name)
 	inName := m != nil && strings.Replace(m[1], ",", ".", 1) == t.rate.Number()

@@ -763,6 +763,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Tax rates", message: "Tax rates" });
   i18n.t({ id: "label/Tax without a line", message: "Tax without a line" });
   i18n.t({ id: "label/Taxable amount", message: "Taxable amount" });
+  i18n.t({ id: "label/Taxable amount without a line", message: "Taxable amount without a line" });
   i18n.t({ id: "label/Team", message: "Team" });
   i18n.t({ id: "label/Teams", message: "Teams" });
   i18n.t({ id: "label/Template", message: "Template" });

@@ -53,6 +53,8 @@ const builtinNames = (): Record<string, string> => ({
   "Unallocated payments": i18n.t("Unallocated payments"),
   "Tax invoiced by rate": i18n.t("Tax invoiced by rate"),
   "Tax credited by rate": i18n.t("Tax credited by rate"),
+  "Other charges invoiced by rate": i18n.t("Other charges invoiced by rate"),
+  "Other charges credited by rate": i18n.t("Other charges credited by rate"),
   "Invoiced by territory": i18n.t("Invoiced by territory"),
   "Credited by territory": i18n.t("Credited by territory"),
   "Aged receivables": i18n.t("Aged receivables"),
