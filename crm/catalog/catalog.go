@@ -97,7 +97,7 @@ func Entities() []*crm.Entity {
 		campaign(), opportunity(), opportunityLine(), stageChange(), contactRole(), competitor(), lead(),
 		allocation(), salesTarget(),
 		quote(), quoteLine(), order(), orderLine(), shipment(), shipmentLine(),
-		invoice(), invoiceLine(), creditNote(), creditNoteLine(), returnOrder(), returnOrderLine(), payment(), supportCase(), message(), activity(), feedback(),
+		invoice(), invoiceLine(), returnOrder(), returnOrderLine(), creditNote(), creditNoteLine(), payment(), supportCase(), message(), activity(), feedback(),
 		savedView(), favorite(), massUpdate(), massUpdatePart(), duplicateDismissal(), share(),
 		exchangeRate(), consent(), campaignMember(), retentionRule(), processingActivity(),
 		savedReport(), dashboard(), dashboardCard(), reportSchedule(), file(), letterhead(),

@@ -16,6 +16,7 @@ func creditNote() *crm.Entity {
 			choice(20, "reason", "Reason", indexed),
 			choice(21, "status", "Status", required, defaultValue("draft"), billingDocumentStatus, alias("CreditNoteStatus")),
 			date(22, "credit_date", "Date", required, indexed, alias("Credit note date", "Credited on")),
+			link(23, "return_order", "Return", "return_order", alias("ReturnOrderId", "ReturnOrderNumber")),
 			text(31, "description", "Description", alias("Notes", "Comments", "Remarks")),
 			importedFlag(), importedTotal(), snapshot(), otherTax(), otherTaxable(),
 		)}

@@ -108,7 +108,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		card:   "invoice total credit_date",
 		header: "invoice total credit_date",
 		create: "invoice credit_date reason",
-		page:   "Credit note: number invoice status credit_date reason owner description\n" + amountsSection},
+		page:   "Credit note: number invoice return_order status credit_date reason owner description\n" + amountsSection},
 	Payment: {
 		list:   "number account invoice payment_date method reference amount",
 		card:   "account amount payment_date",
@@ -120,7 +120,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		header: "order carrier shipped_date delivered_date",
 		create: "order carrier tracking_number"},
 	ReturnOrder: {
-		list:   "number order status reason return_date credit_note",
+		list:   "number order status reason return_date",
 		card:   "order reason return_date",
 		header: "order reason return_date",
 		create: "order reason return_date description"},

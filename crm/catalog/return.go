@@ -16,7 +16,6 @@ func returnOrder() *crm.Entity {
 			choice(20, "status", "Status", required, defaultValue("announced"), returnStatus, alias("Return status")),
 			choice(21, "reason", "Reason", indexed, options("damaged", "wrong_goods", "too_late", "not_wanted", "warranty", "other"), alias("Return reason")),
 			date(22, "return_date", "Date", alias("Returned on")),
-			link(23, "credit_note", "Credit note", "credit_note", alias("CreditNoteId", "CreditNoteNumber")),
 			text(24, "tracking_number", "Tracking number", searchable, maxBytes(120), alias("Tracking no")),
 			text(25, "description", "Description", alias("Notes", "Comments", "Remarks")),
 			text(26, "site", "Receiving site", lookup(crm.LookupSite), maxBytes(120)),

@@ -156,7 +156,7 @@ func TestIssued_MeetsAnEditOfTheDraft(t *testing.T) {
 // A new built-in field must be added to the content, or to this list.
 func TestLocked_CoversTheCatalog(t *testing.T) {
 	internal := []string{"external_id", "owner", "paid", "credited", "balance", "payment_status", "imported", "imported_total",
-		"other_tax", "other_taxable", "issued_territory", "issued_rate", "taxable_amount", "tax_share", "opening_paid", "opening_credited"}
+		"return_order", "other_tax", "other_taxable", "issued_territory", "issued_rate", "taxable_amount", "tax_share", "opening_paid", "opening_credited"}
 	s, err := crm.NewSchema(1, catalog.Entities()...)
 	if err != nil {
 		t.Fatal(err)

@@ -154,6 +154,7 @@ test("a product code is recognized, and an order is invoiced for an earlier day,
   await click("Create return");
   await page.waitForURL("**/app/return_order/*");
   await click("Mark as received");
+  await page.getByText("Left to credit: 2 × Oar lock").waitFor();
   await click("Create credit note…");
   expect(await dialog.getByLabel("Quantity: Oar lock").inputValue()).toBe("2");
   await click("Issue credit note");

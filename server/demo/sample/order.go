@@ -155,12 +155,12 @@ func (a *accountGenerator) addOrder(s orderScenario) order {
 	if !o.shipped.IsZero() {
 		a.addShipment(o.id, o.lines, o.shipped, o.delivered)
 	}
-	var creditNote crm.RecordID
-	if s.status == "invoiced" {
-		creditNote = a.addInvoice(o, s, reference)
-	}
+	var returnID crm.RecordID
 	if s.returnStatus != "" {
-		a.addReturn(o, s.returnStatus, creditNote)
+		returnID = a.addReturn(o, s.returnStatus)
+	}
+	if s.status == "invoiced" {
+		a.addInvoice(o, s, reference, returnID)
 	}
 	return o
 }
@@ -185,8 +185,8 @@ func (a *accountGenerator) addShipment(order crm.RecordID, lines []line, shipped
 }
 
 // addInvoice invoices the whole order on delivery and adds the payment, if any.
-// If goods were returned, it adds a credit note and returns its ID.
-func (a *accountGenerator) addInvoice(o order, s orderScenario, reference cell) (creditNote crm.RecordID) {
+// If goods were returned, it adds a credit note for the return.
+func (a *accountGenerator) addInvoice(o order, s orderScenario, reference cell, returnID crm.RecordID) {
 	id, issuedOn := a.newID(), o.delivered
 	number, due := a.issueNumber(catalog.Invoice, issuedOn), issuedOn.AddDate(0, 0, a.termsDays)
 	cells := append(a.documentCells(), number, link(field.Order, o.id), choice(field.Status, "issued"),
@@ -197,7 +197,7 @@ func (a *accountGenerator) addInvoice(o order, s orderScenario, reference cell) 
 	}
 	amount := a.total(o.lines)
 	if s.returnStatus == "received" {
-		creditNote = a.addCreditNote(id, o)
+		a.addCreditNote(id, returnID, o)
 		amount -= a.total([]line{o.returnedLine()})
 	}
 	paidOn := nextWeekday(due.AddDate(0, 0, a.between(-5, 8)))
@@ -211,7 +211,6 @@ func (a *accountGenerator) addInvoice(o order, s orderScenario, reference cell) 
 			cell{field.Amount, money(amount, a.country)}, choice(field.Method, pick(a.random, methods)),
 			text(field.Reference, number.value.Str()))
 	}
-	return creditNote
 }
 
 // returnedLine returns the part of the order that the customer sends back.
@@ -221,17 +220,16 @@ func (o order) returnedLine() line {
 	return l
 }
 
-func (a *accountGenerator) addCreditNote(invoice crm.RecordID, o order) crm.RecordID {
+func (a *accountGenerator) addCreditNote(invoice, returnID crm.RecordID, o order) {
 	id, issuedOn, l := a.newID(), a.weekdayAfter(o.delivered, 6, 7), o.returnedLine()
 	number := a.issueNumber(catalog.CreditNote, issuedOn)
 	a.add(catalog.CreditNote, id, issuedOn,
-		link(field.Owner, a.owner.ID), number, link(field.Invoice, invoice), choice(field.Status, "issued"),
+		link(field.Owner, a.owner.ID), number, link(field.Invoice, invoice), link(field.ReturnOrder, returnID), choice(field.Status, "issued"),
 		choice(field.Reason, "Return"), date(field.CreditDate, issuedOn), text(field.Currency, a.country.currency))
 	a.add(catalog.CreditNoteLine, a.newID(), issuedOn, append(l.cells(0), a.taxRate(), link(field.CreditNote, id), link(field.InvoiceLine, l.invoiceLine))...)
-	return id
 }
 
-func (a *accountGenerator) addReturn(o order, status string, creditNote crm.RecordID) {
+func (a *accountGenerator) addReturn(o order, status string) crm.RecordID {
 	id, issuedOn, l := a.newID(), a.weekdayAfter(o.delivered, 1, 4), o.returnedLine()
 	reason, condition := pick(a.random, []string{"damaged", "wrong_goods", "not_wanted"}), "good"
 	if reason == "damaged" {
@@ -240,7 +238,8 @@ func (a *accountGenerator) addReturn(o order, status string, creditNote crm.Reco
 	number := a.issueNumber(catalog.ReturnOrder, issuedOn)
 	a.add(catalog.ReturnOrder, id, issuedOn,
 		link(field.Owner, a.agent.ID), number, link(field.Order, o.id), choice(field.Status, status), choice(field.Reason, reason),
-		date(field.ReturnDate, issuedOn), link(field.CreditNote, creditNote), text(field.Site, a.Name))
+		date(field.ReturnDate, issuedOn), text(field.Site, a.Name))
 	a.add(catalog.ReturnOrderLine, a.newID(), issuedOn, link(field.ReturnOrder, id), link(field.Product, l.product.id),
 		quantity(l.quantity), choice(field.Condition, condition), text(field.Description, l.product.name))
+	return id
 }

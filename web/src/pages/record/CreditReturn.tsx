@@ -1,52 +1,57 @@
 import { i18n } from "@lingui/core";
 import { Loader } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { queryClient } from "../../api/hooks";
-import { etagOf, updateRecord } from "../../api/records";
-import type { Item, Money } from "../../api/types";
+import { fetchPage } from "../../api/client";
+import { useEntity } from "../../api/hooks";
+import type { Item } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
-import { childrenQuery } from "./document";
 import { QuantitiesDialog } from "./QuantitiesDialog";
 import { productOf } from "./returns";
 
+// useCreditedLines fetches the lines of a received return's credit notes. It has no data for any other record, or if the
+// user cannot see credit notes.
+export function useCreditedLines(entity: string, item: Item) {
+  const filter = `credit_note.return_order == "${item.id}" && credit_note.status != "void"`;
+  const seesCredits = useEntity("credit_note_line") !== undefined;
+  return useQuery({
+    queryKey: ["list", "credit_note_line", "of return", item.id],
+    queryFn: ({ signal }) => fetchPage("credit_note_line", { filter, limit: 1000, expand: "*" }, signal),
+    gcTime: 0, // never start from outdated quantities
+    enabled: seesCredits && entity === "return_order" && item.status === "received",
+  });
+}
+
 interface Props {
   item: Item; // the return
-  lines: Item[];
-  canEdit: boolean;
+  lines: Item[]; // what is left to credit
   onClose: () => void;
 }
 
-const amountOf = (value: unknown) => Number((value as Money | undefined)?.amount ?? 0);
-
-// findInvoice returns the first invoice of an order that has one of the returned products and can still be credited.
-async function findInvoice(order: string, returned: Item[]) {
-  const invoices = await queryClient.fetchQuery({ ...childrenQuery("invoice", "order", order), staleTime: 0 });
-  for (const invoice of invoices.filter((i) => i.status === "issued" && amountOf(i.credited) < amountOf(i.total))) {
-    const lines = await queryClient.fetchQuery(childrenQuery("invoice_line", "invoice", invoice.id));
-    if (lines.some((line) => returned.some((r) => productOf(r) === productOf(line)))) return { invoice, lines };
-  }
-  return null;
-}
-
-// CreditReturn creates a credit note for the items of a return. It links the return to it if the user may edit the return.
-export function CreditReturn({ item, lines, canEdit, onClose }: Props) {
+// CreditReturn credits the items of a return, with one credit note for each invoice that billed them.
+export function CreditReturn({ item, lines, onClose }: Props) {
   const order = typeof item.order === "string" ? item.order : (item.order as { id: string }).id;
   const { data, error } = useQuery({
-    queryKey: ["invoice of return", item.id],
-    queryFn: () => findInvoice(order, lines),
+    queryKey: ["invoice lines of return", item.id],
+    queryFn: async ({ signal }) => {
+      const filter = `invoice.order == "${order}" && invoice.status == "issued" && invoice.payment_status != "credited"`;
+      const { items } = await fetchPage("invoice_line", { filter, limit: 1000, expand: "*" }, signal);
+      const numberOf = (line: Item) => (line.invoice as { title?: string }).title ?? "";
+      return items
+        .filter((line) => lines.some((returned) => productOf(returned) === productOf(line)))
+        .toSorted((a, b) => numberOf(a).localeCompare(numberOf(b)));
+    },
     gcTime: 0,
   });
-  if (error || data === null)
+  if (error || data?.length === 0)
     return <ErrorAlert error={error ?? i18n.t("There is no invoice for these items that can still be credited.")} />;
   if (!data) return <Loader size="xs" />;
   return (
     <QuantitiesDialog
-      document="invoice"
-      item={data.invoice}
-      lines={data.lines}
+      document="return_order"
+      item={item}
+      lines={data}
       action="credit"
       returned={lines}
-      onCreated={canEdit ? (id) => updateRecord(item.entity, item.id, etagOf(item), { credit_note: id }) : undefined}
       onClose={onClose}
     />
   );

@@ -14,6 +14,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FieldValue, hasValue } from "../../ui/FieldValue";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { Input } from "../../ui/Input";
+import { localizeDecimal } from "../../ui/inputValue";
 import { fieldsNamed } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
 import { OrderShortfall } from "../../ui/OrderShortfall";
@@ -22,12 +23,13 @@ import { StepBar } from "../../ui/StepBar";
 import { titleOf } from "../../ui/title";
 import { useDownload } from "../../ui/useDownload";
 import { textOf } from "../../ui/Value";
-import { CreditReturn } from "./CreditReturn";
+import { CreditReturn, useCreditedLines } from "./CreditReturn";
 import { useChildren } from "./document";
 import { IssueDialog } from "./IssueWarnings";
 import { PaymentDialog } from "./PaymentDialog";
 import { QuantitiesDialog } from "./QuantitiesDialog";
 import css from "./record.module.css";
+import { uncredited } from "./returns";
 import { type Action, stepsOf } from "./steps";
 
 const MoveCreditDialog = lazy(() => import("./MoveCreditDialog"));
@@ -88,7 +90,16 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
   const seesInvoices = useEntity("invoice") !== undefined && document.name === "order";
   const invoices = useChildren("invoice", "order", item.id, seesInvoices && Boolean(item.invoice_status)).data;
   const canCreate = useCanCreate();
-  const { steps, actions: possibleActions } = stepsOf(document.name, item, seesInvoices ? (invoices ?? []) : undefined);
+  const credits = useCreditedLines(document.name, item);
+  const credited = linesLoaded ? credits.data?.items : undefined;
+  const toCredit = credited && uncredited(lines, credited);
+  const returnCredit = credited && (credited.length === 0 ? "open" : toCredit?.length ? "partly" : "done");
+  const { steps, actions: possibleActions } = stepsOf(
+    document.name,
+    item,
+    seesInvoices ? (invoices ?? []) : undefined,
+    returnCredit,
+  );
   const actions = possibleActions.filter((action) =>
     createdBy[action] ? canCreate(createdBy[action]) : canEdit || action === "print",
   );
@@ -179,7 +190,15 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
           {String(item.approval_reason ?? "")}
         </Alert>
       )}
-      <ErrorAlert error={runAction.error} />
+      {toCredit?.map((line) => (
+        <Text key={line.id} size="sm">
+          {i18n.t("Left to credit: {n} × {what}", {
+            n: localizeDecimal(String(line.quantity)),
+            what: String(line.description ?? (line.product as { title?: string } | undefined)?.title ?? ""),
+          })}
+        </Text>
+      ))}
+      <ErrorAlert error={runAction.error ?? credits.error} />
       <RelatedDocuments document={document} item={item} />
       {dialog === "order" && (
         <ActionDialog
@@ -217,8 +236,8 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
           <Text size="sm">{i18n.t("This cannot be undone.")}</Text>
         </ActionDialog>
       )}
-      {dialog === "credit" && isReturn && (
-        <CreditReturn item={item} lines={lines} canEdit={canEdit} onClose={() => setDialog(undefined)} />
+      {dialog === "credit" && toCredit && (
+        <CreditReturn item={item} lines={toCredit} onClose={() => setDialog(undefined)} />
       )}
       {(dialog === "ship" || dialog === "invoice" || dialog === "credit" || dialog === "return") && !isReturn && (
         <QuantitiesDialog
@@ -239,6 +258,7 @@ const amountOf = (value: unknown) => Number((value as { amount?: string } | unde
 const relatedByEntity: Record<string, Record<string, (item: Item) => boolean>> = {
   quote: { order: (q) => q.status === "closed_accepted" },
   order: { shipment: (o) => Boolean(o.shipment_status), invoice: (o) => Boolean(o.invoice_status) },
+  return_order: { credit_note: (r) => r.status === "received" },
   invoice: {
     payment: (i) => amountOf(i.paid) !== 0 || amountOf(i.credited) !== 0,
     credit_note: (i) => amountOf(i.credited) !== 0,
@@ -247,7 +267,9 @@ const relatedByEntity: Record<string, Record<string, (item: Item) => boolean>> =
 
 // RelatedDocuments links to the documents before and after this one.
 function RelatedDocuments({ document, item }: { document: Entity; item: Item }) {
-  const sources = fieldsNamed(document, ["opportunity", "quote", "order"]).filter((f) => hasValue(item, f));
+  const sources = fieldsNamed(document, ["opportunity", "quote", "order", "return_order"]).filter((f) =>
+    hasValue(item, f),
+  );
   return (
     <ul className={css.documents} aria-label={i18n.t("Related documents")}>
       {sources.map((f) => (

@@ -53,14 +53,18 @@ const creditedQuantity = (line: Item, creditLines: Item[]) =>
     .filter((c) => (c.invoice_line as { id: string } | undefined)?.id === line.id)
     .reduce((sum, c) => sum + toNumber(c.quantity), 0);
 
-// useEarlierLines fetches the lines of an invoice's credit notes or an order's returns, except void and canceled ones.
-function useEarlierLines(action: QuantityAction, id: string) {
+const invoiceOf = (line: Item) => line.invoice as { id: string; title?: string };
+
+// useEarlierLines fetches the lines of the credit notes of invoices, or of the returns of an order, except void and
+// canceled ones.
+function useEarlierLines(action: QuantityAction, ids: string[]) {
+  const list = JSON.stringify(ids);
   const [entity, filter] =
     action === "credit"
-      ? ["credit_note_line", `credit_note.invoice == "${id}" && credit_note.status != "void"`]
-      : ["return_order_line", `return_order.order == "${id}" && return_order.status != "cancelled"`];
+      ? ["credit_note_line", `credit_note.invoice in ${list} && credit_note.status != "void"`]
+      : ["return_order_line", `return_order.order in ${list} && return_order.status != "cancelled"`];
   return useQuery({
-    queryKey: ["list", entity, "earlier", id],
+    queryKey: ["list", entity, "earlier", list],
     queryFn: ({ signal }) => fetchPage(entity, { filter, limit: 1000, expand: "*" }, signal),
     gcTime: 0, // never start from outdated quantities
     enabled: action === "credit" || action === "return",
@@ -107,8 +111,7 @@ interface Props {
   item: Item;
   lines: Item[];
   action: QuantityAction;
-  returned?: Item[]; // for a credit note, the lines of the return that it is for
-  onCreated?: (id: string) => Promise<unknown>;
+  returned?: Item[]; // if item is a return, its lines to credit; lines are then those of the order's invoices
   onClose: () => void;
 }
 
@@ -118,20 +121,22 @@ const titleOfLine = (line: Item) =>
   String(line.description ?? (line.product as { title?: string } | undefined)?.title ?? line.line_number);
 
 // QuantitiesDialog asks how much of each line goes into the next document. An empty cell means none.
-export function QuantitiesDialog({ document, item, lines, action, returned, onCreated, onClose }: Props) {
+export function QuantitiesDialog({ document, item, lines, action, returned, onClose }: Props) {
   const spec = specs[action];
   const targetEntity = useEntity(spec.creates);
   const navigate = useNavigate();
   const eligibleLines = lines.filter((line) => action !== "return" || line.product);
   const [quantities, setQuantities] = useState<Record<string, string>>({}); // by line ID; only those that the user edited
-  const earlier = useEarlierLines(action, item.id);
+  const sourceOf = (line: Item) => (returned ? invoiceOf(line).id : item.id);
+  const nameOf = (line: Item) => titleOfLine(line) + (returned ? ` (${invoiceOf(line).title ?? ""})` : "");
+  const earlier = useEarlierLines(action, returned ? [...new Set(lines.map(sourceOf))] : [item.id]);
   const earlierLines = earlier.data?.items ?? [];
   const remainingOf = (line: Item) => spec.remaining(line, earlierLines);
   const suggested = returned && spread(returned, lines, remainingOf);
   const defaultOf = (line: Item) =>
     earlier.error ? "" : localizeDecimal(String(suggested?.[line.id] ?? remainingOf(line)));
   const maximum = action === "return" ? returnable(item, lines, earlierLines) : undefined;
-  const maximumOf = (line: Item) => maximum?.[line.id] ?? toNumber(line.quantity);
+  const maximumOf = (line: Item) => maximum?.[line.id] ?? (returned ? remainingOf(line) : toNumber(line.quantity));
   const quantityOf = (line: Item) => quantities[line.id] ?? defaultOf(line);
   const [typed, setTyped] = useState<Record<string, InputValue>>(() => ({
     [spec.dateField]: toInputValue(dateField, toDateTimeLocal(new Date()).slice(0, 10)),
@@ -185,18 +190,29 @@ export function QuantitiesDialog({ document, item, lines, action, returned, onCr
         await mutate("return_order.create", returnOps(id, item, lineQuantities, extraFields));
         open(id);
       } else {
-        const quantitiesByLine = shippedOnly
-          ? undefined
-          : Object.fromEntries(lineQuantities.map(([line, n]) => [line.id, n]));
-        const body = {
-          lines: quantitiesByLine,
-          fields: mode === "draft" ? { ...extraFields, status: "draft" } : extraFields,
-          ...(action === "invoice" && { shipped: shippedOnly }),
-        };
         const route = action === "credit" ? "/invoice/{id}/credit" : (`/order/{id}/${action}` as const);
-        const written = await api.post(route, { path: { id: item.id }, body });
-        const createdID = written.records?.[0]?.id;
-        if (createdID) await onCreated?.(createdID);
+        const convert = (source: string) => {
+          const portions = lineQuantities.filter(([line]) => sourceOf(line) === source);
+          const body = {
+            lines: shippedOnly ? undefined : Object.fromEntries(portions.map(([line, n]) => [line.id, n])),
+            fields: {
+              ...extraFields,
+              ...(mode === "draft" && { status: "draft" }),
+              ...(returned && { return_order: item.id }),
+            },
+            ...(action === "invoice" && { shipped: shippedOnly }),
+          };
+          return api.post(route, { path: { id: source }, body });
+        };
+        const sources = [...new Set(lineQuantities.map(([line]) => sourceOf(line)))];
+        for (const source of sources.slice(0, -1)) {
+          await convert(source);
+          // If a later credit note fails, a second attempt must not repeat this one.
+          const done = lines.filter((line) => sourceOf(line) === source).map((line) => [line.id, "0"]);
+          setQuantities((old) => ({ ...old, ...Object.fromEntries(done) }));
+        }
+        const written = await convert(sources.at(-1) ?? item.id);
+        const createdID = sources.length === 1 && written.records?.[0]?.id; // for several, the user stays on the return
         // If the issued invoice cannot be loaded, its page shows the error. An error here would suggest issuing it again.
         if (createdID && mode === "pay") toPay = await fetchItem("invoice", createdID).catch(() => undefined);
         if (createdID && action !== "ship" && !toPay) {
@@ -232,12 +248,12 @@ export function QuantitiesDialog({ document, item, lines, action, returned, onCr
               <Table.Tbody>
                 {eligibleLines.map((line, i) => (
                   <Table.Tr key={line.id}>
-                    <Table.Td>{titleOfLine(line)}</Table.Td>
+                    <Table.Td>{nameOf(line)}</Table.Td>
                     <Table.Td w={130}>
                       <TextInput
                         size="xs"
                         inputMode="decimal"
-                        aria-label={i18n.t("Quantity: {what}", { what: titleOfLine(line) })}
+                        aria-label={i18n.t("Quantity: {what}", { what: nameOf(line) })}
                         placeholder="0"
                         data-autofocus={i === 0 || undefined}
                         value={quantityOf(line)}

@@ -26,3 +26,11 @@ export function returnable(order: Item, lines: Item[], returned: Item[]): Record
   const taken = spread(returned, lines, shipped);
   return Object.fromEntries(lines.map((line) => [line.id, round(shipped(line) - (taken[line.id] ?? 0))]));
 }
+
+// uncredited returns the lines of a return that its credit notes do not cover, with the quantities that are left.
+export function uncredited(returned: Item[], credited: Item[]): Item[] {
+  const taken = spread(credited, returned, (line) => Number(line.quantity));
+  return returned
+    .map((line) => ({ ...line, quantity: round(Number(line.quantity) - (taken[line.id] ?? 0)) }))
+    .filter((line) => line.quantity > 0);
+}

@@ -36,8 +36,14 @@ function paymentState(invoices: Item[], invoiced: Step["state"]): Step["state"] 
 }
 
 // stepsOf returns a document's steps and its available actions, the most likely action first. invoices are
-// those of an order, or undefined if the user cannot see invoices.
-export function stepsOf(entity: string, item: Item, invoices?: Item[]): { steps: Step[]; actions: Action[] } {
+// those of an order, or undefined if the user cannot see invoices. returnCredit says how much of a return is credited,
+// if that is known.
+export function stepsOf(
+  entity: string,
+  item: Item,
+  invoices?: Item[],
+  returnCredit?: Step["state"],
+): { steps: Step[]; actions: Action[] } {
   const status = String(item.status ?? "");
   const step = (label: string, state: boolean | Step["state"]): Step => ({
     label,
@@ -98,8 +104,12 @@ export function stepsOf(entity: string, item: Item, invoices?: Item[]): { steps:
       if (status === "cancelled") return { steps: [], actions: [] };
       const received = status === "received";
       return {
-        steps: [step(i18n.t("Announced"), true), step(i18n.t("Received"), received)],
-        actions: !received ? ["markReceived"] : item.credit_note ? [] : ["credit"],
+        steps: [
+          step(i18n.t("Announced"), true),
+          step(i18n.t("Received"), received),
+          ...(returnCredit ? [step(i18n.t("Credited"), returnCredit)] : []),
+        ],
+        actions: !received ? ["markReceived"] : returnCredit === "done" ? [] : ["credit"],
       };
     }
     case "invoice": {
