@@ -99,10 +99,15 @@ func (s *Snapshot) put(key string, v crm.Value) {
 // A Seller is the user who issues or prints a document, and the site of their node.
 type Seller struct{ Actor, Site string }
 
-// sellerSite returns the name of the site that sells a document: the user's, or else the owner's, or else the node's.
+// sellerSite returns the name of the site that sells a document. For an order and its invoices, it is that of the order's
+// owner, whoever bills it. Otherwise it is the user's, or else the owner's, or else the node's.
 func (l *linkReader) sellerSite(v crm.View, doc crm.Row, by Seller) crm.Value {
 	user := l.first(v, "user", field.Email, crm.EmailValue(by.Actor))
-	return crm.TextValue(cmp.Or(user.Text(field.Site), l.follow(doc, field.Owner).Text(field.Site), by.Site))
+	order := l.follow(doc, field.Order)
+	if (entity{doc.Entity}).name() == "order" {
+		order = doc
+	}
+	return crm.TextValue(cmp.Or(l.follow(order, field.Owner).Text(field.Site), user.Text(field.Site), l.follow(doc, field.Owner).Text(field.Site), by.Site))
 }
 
 // letterhead returns the letterhead of the named site, or else the default one.

@@ -357,3 +357,24 @@ func TestInvoice_DraftFollowsEditedTerms(t *testing.T) {
 	m.do(t, "system", "PATCH", "/api/v1/payment_term/"+terms, `{"days":9}`, 200)
 	wantTexts(t, m.do(t, "system", "PATCH", "/api/v1/invoice/"+invoice, `{"invoice_date":"2026-04-01"}`, 200), `"due_date":"2026-04-10"`)
 }
+
+// convertDocument posts a conversion as the system, and returns the ID and the first printed page of the new document.
+func convertDocument(t *testing.T, m *permissionMatrix, path, entity, body string) (id, page string) {
+	t.Helper()
+	_, response := m.request("system", "POST", "/api/v1/"+path, body)
+	var out struct{ Records []api.Record }
+	if err := json.Unmarshal([]byte(response), &out); err != nil || len(out.Records) == 0 {
+		t.Fatalf("%s: %s", path, response)
+	}
+	id = out.Records[0].ID
+	return id, pdfPages(t, entity, []byte(m.do(t, "system", "GET", "/api/v1/"+entity+"/"+id+"/pdf?language=en", "", 200)))[0]
+}
+
+func TestInvoice_HasTheLetterheadOfItsOrder(t *testing.T) {
+	m, seller, account, _ := newDocumentServer(t)
+	order := m.create(t, "system", "order", `{"account":%q,"owner":%q,"order_date":"2026-03-05","status":"confirmed"}`, account, seller)
+	m.create(t, "system", "order_line", `{"order":%q,"quantity":"1","unit_price":"10 EUR"}`, order)
+	accountant := m.create(t, "system", "user", `{"name":"Bea","email":"bea@example.com","roles":["billing"]}`)
+	_, page := convertDocument(t, m, "order/"+order+"/invoice", "invoice", `{"fields":{"owner":"`+accountant+`"}}`)
+	wantTexts(t, page, "Seller Lda")
+}
