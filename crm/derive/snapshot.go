@@ -178,6 +178,7 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 			}
 			line := e.Row(l)
 			s.addLine(links, line)
+			s.keepInvoicedName(links, line, original)
 			if product := line.Value(field.Product); !product.IsNull() && !line.Has(field.Description) {
 				s.Basis[ProductKey(l.ID)] = product.String()
 			}
@@ -202,6 +203,18 @@ func (s *Snapshot) addLine(links *linkReader, line crm.Row) {
 	}
 	if tax := line.Value(field.TaxCode); !tax.IsNull() && s.Texts[TaxKey(tax)] == "" {
 		s.put(TaxKey(tax), line.Entity.Field(field.TaxCode).Display(tax))
+	}
+}
+
+// keepInvoicedName makes a credit note's line print the product name that its invoice printed. original may be nil.
+func (s *Snapshot) keepInvoicedName(links *linkReader, line crm.Row, original *Snapshot) {
+	if original == nil || line.Has(field.Description) {
+		return
+	}
+	invoiced := links.follow(line, field.InvoiceLine)
+	name := original.Texts[ProductKey(line.Link(field.InvoiceLine))]
+	if name != "" && invoiced.Link(field.Product) == line.Link(field.Product) {
+		s.Texts[ProductKey(line.Record.ID)] = name
 	}
 }
 

@@ -378,3 +378,14 @@ func TestInvoice_HasTheLetterheadOfItsOrder(t *testing.T) {
 	_, page := convertDocument(t, m, "order/"+order+"/invoice", "invoice", `{"fields":{"owner":"`+accountant+`"}}`)
 	wantTexts(t, page, "Seller Lda")
 }
+
+func TestCreditNote_PrintsTheInvoicedProductName(t *testing.T) {
+	m, _, account, _ := newDocumentServer(t)
+	product := m.create(t, "system", "product", `{"name":"Heater","code":"H"}`)
+	invoice := m.create(t, "system", "invoice", `{"account":%q,"invoice_date":"2026-03-05"}`, account)
+	m.create(t, "system", "invoice_line", `{"invoice":%q,"product":%q,"quantity":"1","unit_price":"10 EUR"}`, invoice, product)
+	m.do(t, "system", "PATCH", "/api/v1/invoice/"+invoice, `{"status":"issued"}`, 200)
+	m.do(t, "system", "PATCH", "/api/v1/product/"+product, `{"name":"Radiator"}`, 200)
+	_, page := convertDocument(t, m, "invoice/"+invoice+"/credit", "credit_note", "{}")
+	wantTexts(t, page, "Heater")
+}
