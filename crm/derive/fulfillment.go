@@ -248,9 +248,9 @@ func (e entity) updateShippedStatus(d *decide.Draft, id crm.RecordID, hasShipmen
 }
 
 // lastShippedDate returns the date of the order's latest shipment.
-func (e entity) lastShippedDate(d *decide.Draft, id crm.RecordID) (last crm.Value, err error) {
-	shipment := e.entityNamed(d, "shipment")
-	for r, err := range e.children(d, id, "shipment") {
+func (e entity) lastShippedDate(v childReader, id crm.RecordID) (last crm.Value, err error) {
+	shipment := entity{v.Schema().Entity("shipment")}
+	for r, err := range shipment.under(v, e.Name, id) {
 		if err != nil {
 			return last, err
 		}

@@ -123,6 +123,7 @@ func CurrentSnapshot(v crm.View, r *crm.Record, by Seller) (*Snapshot, *crm.Reco
 
 // documentRecords is the part of a View that a Draft also has.
 type documentRecords interface {
+	Schema() *crm.Schema
 	Record(crm.EntityID, crm.RecordID) (*crm.Record, error)
 	Children(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error]
 }
@@ -186,6 +187,11 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 		}
 	}
 	s.Content = hashContent(content)
+	if order := links.follow(doc, field.Order); order.Exists() && !order.Has(field.ShippedDate) && areShipped(links, content[1:]) {
+		last, err := entity{order.Entity}.lastShippedDate(records, order.Record.ID)
+		links.err = cmp.Or(links.err, err)
+		s.put("order."+field.ShippedDate, last)
+	}
 	if invoice.Record != nil {
 		s.reverseTax(doc, original)
 	} else {
@@ -194,6 +200,14 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 		links.err = cmp.Or(links.err, s.fixRate(v, doc, printsTax))
 	}
 	return s, letterhead.Record, links.err
+}
+
+// areShipped reports whether everything that is invoiced of the order lines of an invoice's lines has shipped.
+func areShipped(links *linkReader, lines []crm.Row) bool {
+	return !slices.ContainsFunc(lines, func(line crm.Row) bool {
+		ordered := links.follow(line, field.OrderLine)
+		return crm.Compare(ordered.Value(field.Shipped), ordered.Value(field.Invoiced)) < 0
+	})
 }
 
 // addLine adds the names that a line prints. A tax rate keeps the name that it has for earlier lines.

@@ -389,3 +389,16 @@ func TestCreditNote_PrintsTheInvoicedProductName(t *testing.T) {
 	_, page := convertDocument(t, m, "invoice/"+invoice+"/credit", "credit_note", "{}")
 	wantTexts(t, page, "Heater")
 }
+
+func TestInvoice_OfAPartialShipmentPrintsItsDate(t *testing.T) {
+	m, _, account, _ := newDocumentServer(t)
+	order := m.create(t, "system", "order", `{"account":%q,"order_date":"2026-03-05","status":"confirmed"}`, account)
+	line := m.create(t, "system", "order_line", `{"order":%q,"quantity":"21","unit_price":"10 EUR"}`, order)
+	shipment := m.create(t, "system", "shipment", `{"order":%q,"status":"in_transit","shipped_date":"2026-03-07"}`, order)
+	m.create(t, "system", "shipment_line", `{"shipment":%q,"order_line":%q,"quantity":"10"}`, shipment, line)
+	_, page := convertDocument(t, m, "order/"+order+"/invoice", "invoice", `{"shipped":true}`)
+	wantTexts(t, page, "Shipped on|March 7, 2026")
+	if _, page = convertDocument(t, m, "order/"+order+"/invoice", "invoice", "{}"); strings.Contains(page, "Shipped on") {
+		t.Errorf("the invoice for the unshipped rest has a shipping date: %s", page)
+	}
+}
