@@ -33,6 +33,8 @@ const formFieldNames = [
   "purchase_order",
   "payment_terms",
   "currency",
+  "discount",
+  "freight",
 ];
 const addressFieldNames = ["billing_address", "shipping_address"];
 const accountFieldNames = ["billing_address", "shipping_address", "payment_terms", "currency", "price_book"]; // copied from the account
@@ -74,9 +76,10 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
     .map((f) => f.name);
   // The server gives a contact without an account a personal one.
   const hasContact = Boolean("contact" in draft.typed ? draft.typed.contact : prefill.contact);
-  const fields = fieldsNamed(entity, [...formFieldNames, ...requiredCustomFieldNames]).map((f) =>
-    f.name === "account" && hasContact ? { ...f, required: false } : f,
-  );
+  const fields = fieldsNamed(entity, [...formFieldNames, ...requiredCustomFieldNames]).map((f) => {
+    if (f.name === "freight") return { ...f, money: false }; // it is always in the document's currency
+    return f.name === "account" && hasContact ? { ...f, required: false } : f;
+  });
   const addressFields = fieldsNamed(entity, addressFieldNames);
   const hiddenFields = fieldsNamed(entity, ["price_book", "opportunity"]);
   const allFields = [...fields, ...addressFields, ...hiddenFields];
@@ -237,7 +240,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
           currency={currency}
           editor={editor}
         />
-        {!values.account && editor.sheet.rows.length > 0 && (
+        {!values.account && !hasContact && editor.sheet.rows.length > 0 && (
           <Text size="sm" mt="xs">
             {i18n.t("Choose an account to see prices and totals.")}
           </Text>
