@@ -50,7 +50,7 @@ export function FieldValue({ field, item }: { field: Field; item: Item }) {
         String(value)
       );
     default:
-      return textOf(field, value);
+      return field.lookup ? <Value field={field} value={value} /> : textOf(field, value);
   }
 }
 

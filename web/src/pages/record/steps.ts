@@ -105,7 +105,7 @@ export function stepsOf(
       const received = status === "received";
       return {
         steps: [
-          step(i18n.t("Announced"), true),
+          step(i18n.t("Requested"), true),
           step(i18n.t("Received"), received),
           ...(returnCredit ? [step(i18n.t("Credited"), returnCredit)] : []),
         ],
