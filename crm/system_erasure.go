@@ -130,9 +130,7 @@ func ErasureUnacknowledged(erasure, node *Record) bool {
 	if erasureCreated == nil || nodeCreated == nil {
 		return false
 	}
-	// A node that a restore lost is recorded again as removed, and may have joined at any time.
-	wasLost := node.Value(NodeStatus).Str() == "removed" && node.Cell(NodeStatus).Stamp.Rev == nodeCreated.Stamp.Rev
-	return (wasLost || nodeCreated.Stamp.Rev < erasureCreated.Stamp.Rev) &&
+	return (nodeCreated.Stamp.Rev < erasureCreated.Stamp.Rev || IsLostNode(node)) &&
 		!slices.Contains(erasure.Value(ErasureAcknowledged).Set(), fmt.Sprint(node.Value(NodeNumber).Int()))
 }
 

@@ -1,6 +1,10 @@
 package crm
 
-import "slices"
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+)
 
 // EntityNode is a master or a replica.
 const EntityNode EntityID = 5
@@ -56,6 +60,32 @@ func nodeEntity() *Entity {
 			[]*Field{newField(NodeEnrollment, "enrollment", "Enrollment", Text),
 				newField(NodeImportedAt, "imported_at", "Imported", Instant),
 				newField(NodeRecoveredAt, "recovered_at", "Recovered", Instant)})...)}
+}
+
+// LostNodeID returns the record ID of a lost node: a replica that joined after a restored backup, and was recorded again.
+func LostNodeID(n NodeID) RecordID { return HashID(sha256.Sum256(fmt.Appendf(nil, "lost node %d", n))) }
+
+// LostNodeOp returns the op that records a lost node again, with the status active or removed.
+func LostNodeOp(n NodeID, site, status string) Op {
+	return Op{Kind: OpCreate, Entity: EntityNode, Record: LostNodeID(n), Cells: []Input{
+		{Field: NodeNumber, Value: IntegerValue(int64(n))},
+		{Field: NodeSite, Value: TextValue(site)},
+		{Field: NodeRole, Value: ChoiceValue("replica")},
+		{Field: NodeStatus, Value: ChoiceValue(status)},
+	}}
+}
+
+// IsLostNode reports whether [LostNodeOp] created the node's record. Such a node is older than its record.
+func IsLostNode(node *Record) bool {
+	return node.ID == LostNodeID(NodeID(node.Value(NodeNumber).Int()))
+}
+
+// JoinRev returns a revision before which the node had no data. That is 0 for a lost node.
+func JoinRev(node *Record) Rev {
+	if IsLostNode(node) {
+		return 0
+	}
+	return node.Entered
 }
 
 // LastImportRev returns a revision that follows everything that was imported from the node's second copy, or 0.

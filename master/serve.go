@@ -65,6 +65,9 @@ func (m *Master) CheckMember(id auth.Identity) error {
 	return err
 }
 
+// UnknownReplicas returns the site of each replica that this master has refused since its start, because it had no record.
+func (m *Master) UnknownReplicas() map[crm.NodeID]string { return m.server.UnknownReplicas() }
+
 // serveKeys sends a node the field encryption keys that it is entitled to.
 func (m *Master) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
 	if m.cfg.SendKeys == nil {

@@ -47,10 +47,18 @@ func (c *change) saveCopies(p position) error {
 	if err != nil {
 		return err
 	}
+	lostTerritories := map[crm.TerritoryID]string{}
+	for _, rec := range c.losses.postForkRecords {
+		if rec.Entity == crm.EntityTerritory && rec.Entered > origin.Fork {
+			lostTerritories[crm.TerritoryID(rec.Value(crm.TerritoryNumber).Int())] = rec.Value(crm.TerritoryCode).Str()
+		}
+	}
 	var added []lostdata.Copy
 	for _, rec := range c.losses.postForkRecords {
 		if e := c.tx.Schema().EntityByID(rec.Entity); e != nil && lostdata.Recoverable(e) {
-			added = append(added, lostdata.NewCopy(origin, e, rec, pending[rec.Ref()]))
+			saved := lostdata.NewCopy(origin, e, rec, pending[rec.Ref()])
+			saved.Territory = lostTerritories[rec.Territory]
+			added = append(added, saved)
 		}
 	}
 	return c.copies.replace(origin.Timeline, added)

@@ -199,12 +199,14 @@ func (s *offerStore) copies() map[crm.NodeID][]lostdata.Copy {
 	return out
 }
 
-// masterRecoveryProblem returns the problem of a master whose branches offer lost data or have not reported it yet, or nil.
+// masterRecoveryProblem returns the problem of a master whose branches offer lost data or have not reported it, or nil.
 func (n *Node) masterRecoveryProblem() (problem *api.NodeProblem) {
 	_, _ = n.master.Read(context.Background(), app.Local, func(r *store.Reader) error { // a failed database is a problem of its own
-		offering, unreported, err := n.dataRecovery().Pending(r)
-		problem = health.RecoveryPending(offering, unreported)
-		return err
+		recovery := n.dataRecovery()
+		offering, unreported, err := recovery.Pending(r)
+		unknown, unknownErr := recovery.Unknown(r)
+		problem = health.RecoveryPending(offering, unreported, unknown)
+		return errors.Join(err, unknownErr)
 	})
 	return problem
 }

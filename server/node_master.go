@@ -157,5 +157,6 @@ func (n *Node) dataRecovery() *records.Recovery {
 		return api.Health{Problems: n.nodeReports.Health(node).Problems}.Has(health.CodeRecoveryPending)
 	}
 	return &records.Recovery{Offers: n.offers.copies, HasCopies: hasCopies, Erased: erased,
-		Mask: privacy.Mask, RecordImport: privacy.RecordImport}
+		Refused: func() map[crm.NodeID]string { return n.master.UnknownReplicas() },
+		Mask:    privacy.Mask, RecordImport: privacy.RecordImport}
 }

@@ -22,6 +22,7 @@ const intentRecover = "recovery.confirm"
 type Recovery struct {
 	Offers    func() map[crm.NodeID][]lostdata.Copy // the copies that each branch offers now
 	HasCopies func(crm.NodeID) bool                 // whether the branch's last health report says that it may have lost data
+	Refused   func() map[crm.NodeID]string          // the sites of the replicas that this master has refused as unknown
 	Erased    func() ([]string, error)              // the persons who were ever erased, as "entity:id"
 
 	// Copies may mention erased persons. Mask returns a function that hides those in the list, and RecordImport makes
@@ -56,12 +57,17 @@ func (r *Recovery) List(rd *app.Reader, _ app.None) (api.RecoveryList, error) {
 	if err != nil {
 		return api.RecoveryList{}, err
 	}
+	unknown, err := r.Unknown(rd.Unscoped())
+	if err != nil {
+		return api.RecoveryList{}, err
+	}
 	_, unreported, err := r.Pending(rd.Unscoped()) // first, so that an offer which arrives now is in one of the two
 	if err != nil {
 		return api.RecoveryList{}, err
 	}
 	items, err := r.plan(rd)
-	out := api.RecoveryList{ID: lostdata.ListID(items), Items: make([]api.RecoveryItem, len(items)), Unreported: unreported}
+	out := api.RecoveryList{ID: lostdata.ListID(items), Items: make([]api.RecoveryItem, len(items)),
+		Unreported: unreported, Unknown: unknown}
 	for i, item := range items {
 		listed := api.RecoveryItem{ID: item.ID, Node: item.Branch.Node, Site: item.Branch.Site, Conflict: item.HasConflict(), Refusal: item.Refusal}
 		for _, c := range item.Changes {

@@ -57,7 +57,7 @@ func (r *Recovery) pendingBranches(rd *store.Reader) (out []pendingBranch, _ err
 		if err != nil {
 			return nil, err
 		}
-		synced, offered := max(state.Cursor, rec.Entered) > lineage.StartRev(), len(offers[number]) > 0
+		synced, offered := max(state.Cursor, crm.JoinRev(rec)) > lineage.StartRev(), len(offers[number]) > 0
 		if !synced || offered || r.HasCopies(number) {
 			out = append(out, pendingBranch{rec, number, rec.Value(crm.NodeSite).Str(), synced && offered})
 		}
@@ -95,6 +95,10 @@ func (r *Recovery) Finish(ctx context.Context, c *app.Call, in api.RecoveryFinis
 				return nil, app.Invalid("sites", "there is no site %q; use a name that the recovery list shows", name)
 			}
 		}
+		unknown, err := r.Unknown(rd)
+		if out.Unknown = unknown; err != nil {
+			return nil, err
+		}
 		branches, err := r.pendingBranches(rd)
 		for _, b := range branches {
 			isNamed := slices.ContainsFunc(in.Sites, func(name string) bool { return strings.EqualFold(name, b.site) })
@@ -106,7 +110,8 @@ func (r *Recovery) Finish(ctx context.Context, c *app.Call, in api.RecoveryFinis
 		}
 		return chosen, err
 	})
-	return api.RecoveryFinishResult{Finished: sortedSet(out.Finished), Pending: sortedSet(out.Pending)}, err
+	out.Finished, out.Pending = sortedSet(out.Finished), sortedSet(out.Pending)
+	return out, err
 }
 
 // FinishIfComplete ends the recovery from a replica if the list has nothing about the records that it offers, not even

@@ -12,7 +12,14 @@ type RecoveryList struct {
 	ID    string         `json:"id" doc:"Identifies the items that can be recovered; empty if there are none"`
 	Items []RecoveryItem `json:"items"`
 
-	Unreported []string `json:"unreported,omitempty" doc:"Sites that have not yet reported what was lost, so the list may be incomplete"`
+	Unreported []string      `json:"unreported,omitempty" doc:"Sites that have not yet reported what was lost, so the list may be incomplete"`
+	Unknown    []UnknownNode `json:"unknown,omitempty" doc:"Replicas that are refused until they are readmitted or rejected"`
+}
+
+// An UnknownNode is a replica with a certificate of the cluster, which joined after the restored backup.
+type UnknownNode struct {
+	Node crm.NodeID `json:"node"`
+	Site string     `json:"site"`
 }
 
 // A RecoveryItem is a record, or a document with its lines, that is recovered as a whole.
@@ -79,4 +86,6 @@ type RecoveryFinishRequest struct {
 type RecoveryFinishResult struct {
 	Finished []string `json:"finished,omitempty" doc:"Sites whose recovery the request has finished"`
 	Pending  []string `json:"pending,omitempty" doc:"Sites whose recovery is still pending"`
+
+	Unknown []UnknownNode `json:"unknown,omitempty" doc:"Replicas that are refused until they are readmitted or rejected"`
 }

@@ -109,6 +109,11 @@ func (l *revocationLog) appliesTo(v revocation.Revocation, r *crm.Record) bool {
 // subjectOf returns the record that v narrows, or nil. If that is a missing permission, it creates one that is
 // equivalent to the role's wildcard.
 func (l *revocationLog) subjectOf(v revocation.Revocation) (*crm.Record, error) {
+	if v.Node != 0 {
+		if readmitted, err := l.record(crm.EntityNode, crm.LostNodeID(v.Node)); readmitted != nil || err != nil {
+			return readmitted, err
+		}
+	}
 	r, err := l.record(v.Entity, v.Record)
 	if err != nil || r != nil && !r.Deleted || v.Role == "" || v.Field == 0 {
 		return r, err
@@ -138,6 +143,9 @@ func (l *revocationLog) permission(role, entity string) (*crm.Record, error) {
 // isSuperseded reports whether the masters know of a later decision about v's term: one in v's own timeline, or one that
 // head office made after the restore. The edits of branches do not count, because they may be older ones that were resent.
 func (l *revocationLog) isSuperseded(v revocation.Revocation, r *crm.Record) (bool, error) {
+	if v.Node != 0 && r.ID == crm.LostNodeID(v.Node) { // whoever readmitted the node did not know of its removal
+		return false, nil
+	}
 	lineage, fork := l.env.Lineage, l.forkOf(v)
 	known, err := revocation.About(l.View, v.Record)
 	if err != nil || slices.ContainsFunc(known, func(other revocation.Revocation) bool {

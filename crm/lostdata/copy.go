@@ -30,6 +30,8 @@ type Copy struct {
 	ID     crm.RecordID
 	Fields []string // the field name of each cell of Record
 	Record []byte   // encoded by crm.AppendRecord
+	// Territory is the code of the record's territory, if the restore lost that too. It gets a new number when it is added again.
+	Territory string `json:",omitempty"`
 	// Replaced names the fields that the branch's pending edits set, by authors who had seen the copy's values.
 	Replaced []string `json:",omitempty"`
 }
@@ -126,7 +128,7 @@ func FitOffer(copies []Copy) []Copy {
 			g = new(group)
 			accounts, byRoot[rec.Root] = append(accounts, g), g
 		}
-		g.copies, g.size = append(g.copies, c), g.size+maxFixedSize+len(c.Entity)+len(c.Record)*4/3
+		g.copies, g.size = append(g.copies, c), g.size+maxFixedSize+len(c.Entity)+len(c.Territory)+len(c.Record)*4/3
 		for _, name := range c.Fields {
 			g.size += len(name) + len(`"",`)
 		}
@@ -169,6 +171,13 @@ func load(v crm.View, c Copy) (*saved, error) {
 	}
 	if s.Record, err = c.decode(s.e.ID); err != nil {
 		return nil, err
+	}
+	if c.Territory != "" {
+		if t, ok, err := v.TerritoryByCode(c.Territory); err != nil {
+			return nil, err
+		} else if ok {
+			s.Territory = t
+		}
 	}
 	cells := s.Cells
 	s.Cells = nil

@@ -260,7 +260,7 @@ func (b *Backlog) addRecovery(v Records, erasure *crm.Record, now time.Time) err
 		}
 		b.ArrivalRev = max(b.ArrivalRev, crm.LastImportRev(node))
 		at, ok := switchedBy[crm.NodeID(node.Value(crm.NodeNumber).Int())]
-		if ok && node.Value(crm.NodeRole).Str() != "master" && node.Cell(crm.FieldCreatedAt).Stamp.Rev <= fork {
+		if ok && node.Value(crm.NodeRole).Str() != "master" && crm.JoinRev(node) <= fork {
 			keepUntil(at.Add(recoveryPeriod))
 		}
 	}

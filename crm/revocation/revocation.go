@@ -38,6 +38,7 @@ type Revocation struct {
 	Block  []byte `json:"block,omitempty"`   // the encrypted ID and values of a record that must exist; see Key.Block
 
 	Address crm.RecordID `json:"address,omitzero"` // of a deleted user; see AddressID
+	Node    crm.NodeID   `json:"node,omitempty"`   // of a removed replica, which the backup may lack
 	Role    string       `json:"role,omitempty"`   // of a permission, which the backup may lack
 	Object  string       `json:"object,omitempty"` // the name of that permission's entity
 }
@@ -55,10 +56,14 @@ func AddressID(email string) crm.RecordID {
 
 // Subjects returns the value of [crm.RevocationSubjects].
 func (v Revocation) Subjects() crm.Value {
-	if v.Address.IsZero() {
-		return crm.ChoicesValue(v.Record.String())
+	subjects := []string{v.Record.String()}
+	if !v.Address.IsZero() {
+		subjects = append(subjects, v.Address.String())
 	}
-	return crm.ChoicesValue(v.Record.String(), v.Address.String())
+	if v.Node != 0 {
+		subjects = append(subjects, crm.LostNodeID(v.Node).String())
+	}
+	return crm.ChoicesValue(slices.Compact(subjects)...)
 }
 
 // A Key signs statements with HMAC-SHA-256. All masters have the same one, and no replica has it.

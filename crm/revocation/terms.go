@@ -125,6 +125,9 @@ func Between(s *crm.Schema, before, after *crm.Record) (out []Revocation) {
 		return nil
 	}
 	base := Revocation{Term: Term{Entity: e.ID, Record: after.ID}}
+	if e.ID == crm.EntityNode {
+		base.Node = crm.NodeID(after.Value(crm.NodeNumber).Int())
+	}
 	if e.ID == crm.EntityPermission {
 		base.Role, base.Object = after.Value(crm.PermissionRole).Str(), after.Value(crm.PermissionEntity).Str()
 		if (before == nil || before.Deleted) && !after.Deleted && hasWildcard(s, base.Role) {

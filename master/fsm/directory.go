@@ -15,6 +15,7 @@ type directory map[crm.NodeID]*member
 
 type member struct {
 	removed  bool
+	lost     bool // see crm.IsLostNode
 	master   bool
 	site     string
 	home     crm.TerritoryID            // territory for new records that do not belong to an account
@@ -70,6 +71,7 @@ func newMember(r *crm.Record, s site) *member {
 	m := &member{
 		site:    r.Value(crm.NodeSite).Str(),
 		removed: r.Value(crm.NodeStatus).Str() == "removed",
+		lost:    crm.IsLostNode(r),
 		master:  r.Value(crm.NodeRole).Str() == "master",
 		home:    s.home,
 	}

@@ -161,10 +161,10 @@ func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, sender *m
 	return MutationResult{Outcome: dec.Outcome}, syncserver.SetChainHash(f.tx, m.Node, m.Seq, n.LastHash)
 }
 
-// isObsoleteStatus reports whether m is a removed node's update of a node record that a restore has lost. Another node
+// isObsoleteStatus reports whether m is a lost node's update of the node record that the restore has lost. Another node
 // of the site may have that record's ID now. Such an update has no effect, and leaves nothing to review.
 func (f *FSM) isObsoleteStatus(m *mutation, sender *member) (bool, error) {
-	if !sender.removed || len(m.Ops) != 1 || m.Ops[0].Entity != crm.EntityNode || m.Ops[0].Kind != crm.OpPatch {
+	if !sender.lost || len(m.Ops) != 1 || m.Ops[0].Entity != crm.EntityNode || m.Ops[0].Kind != crm.OpPatch {
 		return false, nil
 	}
 	node, err := f.view.Record(crm.EntityNode, m.Ops[0].Record)

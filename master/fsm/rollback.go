@@ -86,7 +86,7 @@ func (e RollbackEntry) lastCertainRev(tx *store.Tx) (rev crm.Rev, seenAt time.Ti
 			seenAt = time.UnixMilli(seenMillis).UTC()
 		}
 		if node == e.Node || e.AtMillis-seenMillis < maxSilenceForFork.Milliseconds() {
-			rev = min(rev, max(state.Cursor, rec.Entered))
+			rev = min(rev, max(state.Cursor, crm.JoinRev(rec)))
 		}
 	}
 	return rev, seenAt, nil

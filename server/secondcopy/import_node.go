@@ -3,7 +3,6 @@ package secondcopy
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -24,16 +23,7 @@ func (run *importRun) identifyNode(ctx context.Context) error {
 	if err := run.read(ctx, run.describeNode); err != nil || !r.Unknown || r.Preview {
 		return err
 	}
-	err := run.commit(ctx, crm.Op{
-		Kind: crm.OpCreate, Entity: crm.EntityNode, Record: crm.HashID(sha256.Sum256(fmt.Appendf(nil, "lost node %d", r.Node))),
-		Cells: []crm.Input{
-			{Field: crm.NodeNumber, Value: crm.IntegerValue(int64(r.Node))},
-			{Field: crm.NodeSite, Value: crm.TextValue(r.Site)},
-			{Field: crm.NodeRole, Value: crm.ChoiceValue("replica")},
-			{Field: crm.NodeStatus, Value: crm.ChoiceValue("removed")},
-		},
-	})
-	if err != nil {
+	if err := run.commit(ctx, crm.LostNodeOp(r.Node, r.Site, "removed")); err != nil {
 		return err
 	}
 	r.Unknown = false

@@ -169,7 +169,7 @@ func (s NodeStatus) CheckMember(id auth.Identity) error {
 	switch {
 	case !s.InMembership:
 		return &crm.Error{Code: crm.CodeNodeUnknown, Op: "connect", Item: item,
-			Message: "the cluster has no such node; " + crm.ReplaceNodeAdvice}
+			Message: "the cluster has no such node; keep the data directory, and follow docs/operations/after-a-restore.md"}
 	case !s.Info.Active:
 		return &crm.Error{Code: crm.CodeRemoved, Op: "connect", Item: fmt.Sprintf("node %d", s.Info.Node),
 			Message: "the node was removed from the cluster; " + crm.ReplaceNodeAdvice}

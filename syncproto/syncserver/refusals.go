@@ -2,9 +2,11 @@ package syncserver
 
 import (
 	"errors"
+	"maps"
 	"os"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -36,4 +38,18 @@ func (s *Server) countHelloRefusal(f syncproto.Frame) {
 	case *syncproto.Frozen:
 		s.cfg.Observe.Refused(crm.CodeFrozen)
 	}
+}
+
+func (s *Server) recordUnknown(id auth.Identity) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unknown[crm.NodeID(id.Node)] = id.Site
+}
+
+// UnknownReplicas returns the site of each replica that the server has refused with code node_unknown, according to its
+// certificate. The replica may have a record by now.
+func (s *Server) UnknownReplicas() map[crm.NodeID]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.unknown)
 }

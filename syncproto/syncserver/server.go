@@ -112,8 +112,9 @@ type Server struct {
 
 	mu        sync.Mutex // protects what follows
 	sessions  map[crm.NodeID]*session
-	endCount  int   // number of EndAll calls
-	endReason error // reason given in the last one
+	unknown   map[crm.NodeID]string // see UnknownReplicas
+	endCount  int                   // number of EndAll calls
+	endReason error                 // reason given in the last one
 }
 
 // New returns a Server. It starts nothing.
@@ -124,7 +125,8 @@ func New(cfg Config) *Server {
 	cfg.Protocol = cmp.Or(cfg.Protocol, syncproto.MaxVersion)
 	cfg.PartSize = cmp.Or(cfg.PartSize, defaultPartSize)
 	cfg.Observe = cfg.Observe.withDefaults()
-	return &Server{cfg: cfg, sessions: map[crm.NodeID]*session{}, slots: concurrency.Semaphore{Size: maxCatchUps}}
+	return &Server{cfg: cfg, sessions: map[crm.NodeID]*session{}, unknown: map[crm.NodeID]string{},
+		slots: concurrency.Semaphore{Size: maxCatchUps}}
 }
 
 // MembershipCache returns the server's cache of the cluster membership.
@@ -231,6 +233,9 @@ func (s *Server) verifyIdentity(ctx context.Context, n crm.NodeID, id auth.Ident
 	}
 	if st, err = s.NodeStatus(n); err == nil {
 		err = st.CheckMember(id)
+	}
+	if crm.CodeOf(err) == crm.CodeNodeUnknown && id.Role == auth.RoleReplica {
+		s.recordUnknown(id)
 	}
 	if err != nil {
 		return Refusal(err)

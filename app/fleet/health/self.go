@@ -96,14 +96,17 @@ func RolledBack() api.NodeProblem {
 			"and then dismiss the alert in Needs review.")[0]
 }
 
-// RecoveryPending returns the problem of a restored master, or nil if no site offers lost data or is unreported.
-func RecoveryPending(offering, unreported []string) *api.NodeProblem {
+// RecoveryPending returns the problem of a restored master, or nil if all three lists are empty.
+func RecoveryPending(offering, unreported []string, unknown []api.UnknownNode) *api.NodeProblem {
 	var causes []string
 	if len(offering) > 0 {
 		causes = append(causes, "these branches offer records that the restore lost: "+strings.Join(offering, ", "))
 	}
 	if len(unreported) > 0 {
 		causes = append(causes, "these branches have not yet reported what the restore lost: "+strings.Join(unreported, ", "))
+	}
+	for _, n := range unknown {
+		causes = append(causes, fmt.Sprintf("node %d of %s joined after the backup, and is refused until you readmit it", n.Node, n.Site))
 	}
 	if causes == nil {
 		return nil
@@ -223,7 +226,7 @@ func refusal(code crm.Code) []api.NodeProblem {
 				"\"Recover from a surviving master\" in docs/operations/backup.md.")
 	case crm.CodeNodeUnknown: // it joined after a restored backup
 		return failure(code, "the node cannot sync, because the masters do not recognize it",
-			"Have head office import its second copy; "+crm.ReplaceNodeAdvice+".")
+			"Keep its data directory. Run `tradepost operator recovery list` at a master, and readmit the node.")
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,7 +21,7 @@ import (
 
 func recoveryCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{Use: "recovery", Short: "Recover data that a restore lost from the branches"},
-		recoveryList(c), recoveryConfirm(c), recoveryFinish(c))
+		recoveryList(c), recoveryConfirm(c), recoveryFinish(c), recoveryReadmit(c), recoveryReject(c))
 }
 
 func recoveryList(c *cli.Env) *cobra.Command {
@@ -41,13 +42,22 @@ so review them before you confirm. The table is a summary; JSON has every value 
 		})}
 }
 
+func writeUnknownNodes(w io.Writer, nodes []api.UnknownNode) {
+	for _, n := range nodes {
+		fmt.Fprintf(w, "Node %d of %s joined after the backup, so it is refused, and its data is not listed. "+
+			"Ask the branch whether it still has that computer, and run one of:\n"+
+			"  tradepost operator recovery readmit %[1]d\n  tradepost operator recovery reject %[1]d\n", n.Node, cli.Sanitize(n.Site))
+	}
+}
+
 func writeRecoveryList(w io.Writer, list api.RecoveryList) {
+	writeUnknownNodes(w, list.Unknown)
 	switch {
 	case len(list.Unreported) > 0:
 		fmt.Fprintf(w, "The list is incomplete. These branches have not reported yet: %s. "+
 			"A branch reports about a minute after it has synced.\n", cli.Sanitize(strings.Join(list.Unreported, ", ")))
-	case len(list.Items) == 0:
-		fmt.Fprintln(w, "No branch offers lost data.")
+	case len(list.Items)+len(list.Unknown) == 0:
+		fmt.Fprintln(w, "No branch offers lost data. A branch that joined after the backup is shown once it tries to connect.")
 	}
 	if len(list.Items) == 0 {
 		return
@@ -192,12 +202,49 @@ you name its site. Nothing is deleted: you can confirm an item until 30 days aft
 				SchemaVersion int `json:"schema_version"`
 				api.RecoveryFinishResult
 			}{cli.SchemaVersion, result}, func(w io.Writer) {
-				if len(result.Pending) == 0 {
+				writeUnknownNodes(w, result.Unknown)
+				if len(result.Pending) > 0 {
+					fmt.Fprintf(w, "The recovery is still pending for %s. Wait for their reports, or name them in this command.\n",
+						cli.Sanitize(strings.Join(result.Pending, ", ")))
+				} else if len(result.Unknown) == 0 {
 					fmt.Fprintln(w, "The recovery is finished.")
-					return
 				}
-				fmt.Fprintf(w, "The recovery is still pending for %s. Wait for their reports, or name them in this command.\n",
-					cli.Sanitize(strings.Join(result.Pending, ", ")))
 			})
 		})}
+}
+
+func recoveryReadmit(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "readmit NUMBER", Short: "Readmit a branch that joined after the backup", Args: cli.WantArgs("NUMBER"),
+		Long: `Make a node that "tradepost operator recovery list" shows as refused a member again. It keeps its
+number series, sends its edits, and offers the records that the restore lost. It also receives its
+site's data, so first make sure that the computer was not stolen.`,
+		Example: `  tradepost operator recovery readmit 7`,
+		RunE:    decideUnknownNode(c, client.Recovery.Readmit, "Readmitted node %d. List the lost data again when it has synced.\n")}
+}
+
+func recoveryReject(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "reject NUMBER", Short: "Remove a branch that joined after the backup", Args: cli.WantArgs("NUMBER"),
+		Long: `Permanently remove a node that "tradepost operator recovery list" shows as refused. Its data is not
+recovered. If it was stolen, then run "tradepost node remove NUMBER --stolen".`,
+		Example: `  tradepost operator recovery reject 7`,
+		RunE:    decideUnknownNode(c, client.Recovery.Reject, "Removed node %d.\n")}
+}
+
+// decideUnknownNode takes only a number, because a stolen node and its replacement have the same site.
+func decideUnknownNode(
+	c *cli.Env, decide func(client.Recovery, context.Context, crm.NodeID) error, doneFormat string,
+) func(*cobra.Command, []string) error {
+	return cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		n, err := strconv.ParseUint(args[0], 10, 32)
+		if err != nil {
+			return cli.UsageError("NUMBER", `specify a node number from "tradepost operator recovery list"`)
+		}
+		if err := decide(cl.Recovery(), ctx, crm.NodeID(n)); err != nil {
+			return err
+		}
+		return c.Print(struct {
+			SchemaVersion int    `json:"schema_version"`
+			Node          uint64 `json:"node"`
+		}{cli.SchemaVersion, n}, func(w io.Writer) { fmt.Fprintf(w, doneFormat, n) })
+	})
 }

@@ -49,7 +49,7 @@ const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
   keys_not_saved: KeysNotSaved,
   node_unknown: () =>
     i18n.t(
-      "This server cannot sync, because head office does not recognize it. Your work is kept. Ask head office to import the second copy.",
+      "This server cannot sync, because head office does not recognize it. Your work is kept. Ask head office to readmit it.",
     ),
   node_removed: Removed,
   recovery_pending: () =>
