@@ -115,6 +115,7 @@ func printImport(w io.Writer, r api.CopyImport) {
 			g.Add("needs extension codes from", o.LeaseEnd.Format(time.DateOnly))
 		}
 		g.Add("must connect before", o.ConnectBy.Format(time.DateOnly))
+		g.Add("if the node has failed", "ignore these dates; remove it with tradepost node remove --force, and add a new one")
 	}
 	if r.MissedErasures && r.Edits > 0 {
 		g.Add("erasures", "the node missed an erasure; check the imported work for mentions of erased persons")

@@ -56,7 +56,7 @@ function CopyCard({ copy }: { copy: Copy }) {
           <Text fw={600}>{copy.folder}</Text>
           {!run.data && (
             <Button loading={run.isPending} onClick={() => run.mutate(undefined)}>
-              {i18n.t("Import")}
+              {i18n.t("Import copy")}
             </Button>
           )}
         </Group>
@@ -109,7 +109,12 @@ function Summary({ result: r }: { result: CopyImport }) {
           {i18n.t("Missing file: {name}", { name })}
         </AnchorLink>
       ))}
-      {r.offline && <Text size="sm">{describeOffline({ ...r.offline, last_edit: undefined }).join(" ")}</Text>}
+      {r.offline && (
+        <Text size="sm">
+          {i18n.t("If the server has failed, remove it and add a new one. If it still works:")}{" "}
+          {describeOffline({ ...r.offline, last_edit: undefined }).join(" ")}
+        </Text>
+      )}
       {r.revoked_users && (
         <Alert color="yellow">
           {i18n.t(
@@ -154,7 +159,9 @@ function Confirmation({ removedAt, unknown, onConfirm }: ConfirmationProps) {
           value={until}
           onChange={(event) => setUntil(event.currentTarget.value)}
         />
-        <Button onClick={() => onConfirm(until ? new Date(until).toISOString() : removedAt)}>{i18n.t("Import")}</Button>
+        <Button onClick={() => onConfirm(until ? new Date(until).toISOString() : removedAt)}>
+          {i18n.t("Import copy")}
+        </Button>
       </Stack>
     </Alert>
   );
