@@ -171,6 +171,7 @@ const (
 	Form                 = "form"
 	FormFields           = "form_fields"
 	Format               = "format"
+	FormerDefaults       = "former_defaults"
 	FormerEmails         = "former_emails"
 	FormerNames          = "former_names"
 	Free                 = "free"
