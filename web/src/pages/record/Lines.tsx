@@ -186,9 +186,8 @@ export function LinesEditor({ document, account, lineEntity, currency, editor }:
           {i18n.t("Add line")}
         </Button>
         <Text size="xs" c="dimmed" visibleFrom="sm">
-          <Kbd size="xs">{i18n.t({ id: "key/Enter", message: "Enter" })}</Kbd> {i18n.t("next line")} ·{" "}
-          <Kbd size="xs">Alt ↑↓</Kbd> {i18n.t("move")} ·{" "}
-          <Kbd size="xs">Ctrl {i18n.t({ id: "key/Del", message: "Del" })}</Kbd> {i18n.t("remove")} ·{" "}
+          <Kbd size="xs">{i18n.t("Enter")}</Kbd> {i18n.t("next line")} · <Kbd size="xs">Alt ↑↓</Kbd> {i18n.t("move")} ·{" "}
+          <Kbd size="xs">Ctrl {i18n.t("Del")}</Kbd> {i18n.t("remove")} ·{" "}
           {i18n.t("You can paste rows from a spreadsheet.")}
         </Text>
       </Group>

@@ -13,7 +13,9 @@ export function MissingRecord({ entity, id, error }: { entity: string; id: strin
   if (held.length === 0) return <ErrorAlert error={error} title={i18n.t("Could not load this record")} />;
   return (
     <Stack gap="md">
-      <Alert color="yellow">{i18n.t("This record is waiting for review. It will be available once the work is accepted.")}</Alert>
+      <Alert color="yellow">
+        {i18n.t("This record is waiting for review. It will be available once the work is accepted.")}
+      </Alert>
       {held.map((item) => (
         <ReviewCard key={item.id} item={item} />
       ))}

@@ -25,7 +25,7 @@ export function SaveBar({ onSave, onDiscard, saving, draftStored, error, label =
           {i18n.t("Discard")}
         </Button>
         <Text size="sm" c="dimmed" visibleFrom="sm">
-          <Kbd>Ctrl</Kbd> + <Kbd>{i18n.t({ id: "key/Enter", message: "Enter" })}</Kbd>
+          <Kbd>Ctrl</Kbd> + <Kbd>{i18n.t("Enter")}</Kbd>
         </Text>
         {!draftStored && (
           <Text size="sm">{i18n.t("This draft is too large to keep in the browser. Save it before you leave.")}</Text>
