@@ -42,3 +42,18 @@ func TestSale_ContactJoinsOnlyAnUnusedAccountWithTheirName(t *testing.T) {
 	hq.WantCount(t, "contact", `account == "`+own+`"`, 1)
 	hq.WantColumn(t, "account", `name == "Fabre Zoe"`, "billing_address", "Albi")
 }
+
+func TestSale_PersonalAccountFollowsAnOfflineChangeOfAddress(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	in := func(city string) map[string]string { return map[string]string{"city": city} }
+	zoe := branch.Create(t, "contact", api.Fields{"first_name": "Zoe", "last_name": "Fabre", "mailing_address": in("Albi")})
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	branch.Create(t, "quote", api.Fields{"contact": zoe, "quote_date": "2026-12-01"})
+	branch.Patch(t, "contact", zoe, api.Fields{"last_name": "Roux", "mailing_address": in("Pau")})
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	hq.WantColumn(t, "account", `name == "Zoe Roux"`, "billing_address", "Pau")
+	openDisputes(t, hq.Client, 0)
+}

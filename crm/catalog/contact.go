@@ -47,5 +47,8 @@ func contact() *crm.Entity {
 				declare(crm.FieldProperties{TiedTo: "account"})), // access to one account must not open another
 			otherEmails(),
 			otherPhones(),
+			// The ID of the account that was opened in the person's name. It is not a link, because a merge of that
+			// account into a company's would redirect it.
+			text(170, "personal_account", "Personal account", maxBytes(36), internal),
 		}}
 }

@@ -62,6 +62,7 @@ var steps = []struct {
 	{deriveLineTaxes, documentsAndLines},
 	{alignLineTaxes, documentsAndLines},
 	{followConversions, nil},
+	{updatePersonalAccounts, []string{"contact"}},
 	{assignAccounts, nil},
 	{routeCases, []string{"case", "held_email"}},
 	{placeConversations, []string{"case", "activity"}},
@@ -162,6 +163,7 @@ func (Business) MayDisclose(*decide.Draft, *crm.Record) (bool, error) { return t
 var otherDerivedFields = map[string][]string{
 	"opportunity":      {field.Probability, field.ForecastCategory, field.Result},
 	"lead":             {field.ConvertedAt},
+	"contact":          {field.PersonalAccount},
 	"order":            {field.Approval, field.ApprovalReason, field.ShipmentStatus, field.InvoiceStatus},
 	"order_line":       {field.Shipped, field.Invoiced},
 	"invoice":          {field.DueDate, field.Snapshot, field.IssuedTerritory, field.IssuedRate, field.OtherTax, field.OtherTaxable, field.OpeningPaid, field.OpeningCredited},

@@ -313,6 +313,7 @@ const (
 	PaymentTerms         = "payment_terms"
 	Period               = "period"
 	Person               = "person"
+	PersonalAccount      = "personal_account"
 	Persons              = "persons"
 	Phone                = "phone"
 	Pipeline             = "pipeline"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/dedupe"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
@@ -208,7 +209,7 @@ func comparePeople(v Records, a, b crm.Row) (same, similar bool, err error) {
 	return false, sameName || sameEmail || similarity.Score >= dedupe.MinLikelyScore && similarName, nil
 }
 
-// addPersonalAccounts adds the accounts that have the person's name and no other contact.
+// addPersonalAccounts adds the accounts that have or had the person's name, and no other contact.
 func (p *Person) addPersonalAccounts(v Records) error {
 	for _, r := range p.Records {
 		contact := v.Schema().Row(r)
@@ -216,12 +217,7 @@ func (p *Person) addPersonalAccounts(v Records) error {
 		if err != nil {
 			return err
 		}
-		if account.Record == nil {
-			continue
-		}
-		name := trimmedText(account, field.Name)
-		isEmail := name != "" && name == contact.Text(field.Email) // the title of a contact without a name
-		if !isEmail && dedupe.NormalizePersonName(name) != dedupe.NameOf(contact.Entity, r) {
+		if account.Record == nil || !derive.IsPersonalAccount(account, contact) {
 			continue
 		}
 		isOnlyContact := true

@@ -228,3 +228,26 @@ func TestRetention_InvalidKeepRuleProtectsWhatItMightMatch(t *testing.T) {
 		})
 	}
 }
+
+func TestIdentify_KeepsARenamedPersonalAccount(t *testing.T) {
+	tm := newTestMaster(t)
+	tm.create("account/anna name=Anna~Xylander", "account/best name=Best",
+		"contact/anna first_name=Anna last_name=Xylander email=a@xylander.example account=anna")
+	patch := func(e crm.EntityID, id string, v crm.Value) { // field 18 is an account's name, and a contact's account
+		op := crm.Op{Kind: crm.OpPatch, Entity: e, Record: idOf(id), Cells: []crm.Input{{Field: 18, Value: v}}}
+		op.BaseVersion.Rev = crm.Pending
+		tm.commit(crm.Request{Actor: "ana", Intent: "test", Ops: []crm.Op{op}})
+	}
+	hasAccount := func() bool {
+		isAccount := func(r *crm.Record) bool { return r.Entity == catalog.Account }
+		return slices.ContainsFunc(tm.identify("a@xylander.example").Records, isAccount)
+	}
+	patch(catalog.Account, "account/anna", crm.TextValue("Mrs X, Lisbon"))
+	if !hasAccount() {
+		t.Error("her renamed account is not hers")
+	}
+	patch(catalog.Contact, "contact/anna", crm.LinkValue(idOf("account/best")))
+	if hasAccount() {
+		t.Error("her employer's account is hers")
+	}
+}

@@ -3,7 +3,6 @@ package sales
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -45,7 +44,7 @@ func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []RecordRef, error) {
 
 	values := copyFields(lead, c.Lead, account, derive.LeadToAccount.Renamed, derive.LeadToAccount.Skipped)
 	if values.get(account, field.Name).IsNull() {
-		values.set(account, field.Name, crm.TextValue(personName(lead.Row(c.Lead))))
+		values.set(account, field.Name, crm.TextValue(derive.PersonName(lead.Row(c.Lead))))
 	}
 	if c.Territory != "" && c.Account == nil {
 		values.set(account, field.Territory, crm.TextValue(c.Territory))
@@ -105,7 +104,7 @@ func (c *Conversion) opportunityValues(lead, opportunity *crm.Entity, targets []
 	for _, name := range []string{field.LeadSource, field.Campaign, field.Owner} {
 		values.set(opportunity, name, lead.Row(c.Lead).Value(name))
 	}
-	name := cmp.Or(lead.Row(c.Lead).Value(field.Company).String(), personName(lead.Row(c.Lead)))
+	name := cmp.Or(lead.Row(c.Lead).Value(field.Company).String(), derive.PersonName(lead.Row(c.Lead)))
 	if c.Account != nil {
 		name = cmp.Or(targets[0].Entity.TitleOf(c.Account), name)
 	}
@@ -118,12 +117,6 @@ func (c *Conversion) opportunityValues(lead, opportunity *crm.Entity, targets []
 	values.set(opportunity, field.Account, crm.LinkValue(targets[0].ID))
 	values.set(opportunity, field.Contact, crm.LinkValue(targets[1].ID))
 	return values
-}
-
-// personName returns the name of a lead or contact, or else their email address.
-func personName(row crm.Row) string {
-	name := row.Value(field.FirstName).String() + " " + row.Value(field.LastName).String()
-	return cmp.Or(strings.TrimSpace(name), row.Value(field.Email).String())
 }
 
 // copyFields returns the values of r for the matching fields of another entity, including custom fields. A

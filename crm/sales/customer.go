@@ -5,11 +5,12 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/dedupe"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // AccountFor returns the account of a new quote, order or invoice that has a contact: its own, its opportunity's, the
-// contact's, or else a new personal account. A personal account has the name of its only contact. The ID is zero if
+// contact's, or else a new personal account; see [derive.IsPersonalAccount]. The ID is zero if
 // v shows no such contact.
 //
 // The ops must precede the document's, and the caller must set their BaseVersion. They link a contact without an account
@@ -55,7 +56,7 @@ func createPersonalAccount(v, unscoped crm.View, contact crm.Row) (id crm.Record
 		}
 	}
 	values := inputs{}
-	values.set(accounts, field.Name, crm.TextValue(personName(contact)))
+	values.set(accounts, field.Name, crm.TextValue(derive.PersonName(contact)))
 	values.set(accounts, field.BillingAddress, contact.Value(field.MailingAddress))
 	values.set(accounts, field.Owner, contact.Value(field.Owner))
 	if contact.Record.Territory != crm.HeadOffice { // as in a lead conversion

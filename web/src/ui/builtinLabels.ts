@@ -567,6 +567,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Permission", message: "Permission" });
   i18n.t({ id: "label/Permissions", message: "Permissions" });
   i18n.t({ id: "label/Person", message: "Person" });
+  i18n.t({ id: "label/Personal account", message: "Personal account" });
   i18n.t({ id: "label/Phone", message: "Phone" });
   i18n.t({ id: "label/Phone number", message: "Phone number" });
   i18n.t({ id: "label/Pipeline", message: "Pipeline" });
