@@ -11,7 +11,7 @@ import (
 )
 
 // addCustomers lets a new quote, order or invoice name only a contact; see [sales.AccountFor]. It leaves out the ops that
-// the caller may not make, unless the document would then have no account.
+// the caller may not make, except those for a new personal account, which need no permission of their own.
 func addCustomers(rd, unscoped *store.Reader, req *crm.Request) error {
 	if crm.IsImportIntent(req.Intent) {
 		return nil
@@ -31,8 +31,12 @@ func addCustomers(rd, unscoped *store.Reader, req *crm.Request) error {
 		if needsAccount {
 			setIfPermitted(rd, op, doc.Entity.Input(field.Account, crm.LinkValue(account)))
 		}
+		stored, err := unscoped.Record(catalog.Account, account)
+		if err != nil {
+			return err
+		}
 		ops = slices.DeleteFunc(ops, func(added crm.Op) bool {
-			return (!needsAccount || added.Entity == catalog.Opportunity) && rd.PrecheckOps([]crm.Op{added}) != nil
+			return (stored != nil || added.Entity == catalog.Opportunity) && rd.PrecheckOps([]crm.Op{added}) != nil
 		})
 		for j := range ops {
 			r, err := rd.Record(ops[j].Entity, ops[j].Record)

@@ -57,3 +57,20 @@ func TestSale_PersonalAccountFollowsAnOfflineChangeOfAddress(t *testing.T) {
 	hq.WantColumn(t, "account", `name == "Zoe Roux"`, "billing_address", "Pau")
 	openDisputes(t, hq.Client, 0)
 }
+
+func TestSale_PersonalAccountNeedsNoPermissionOfItsOwn(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	owner := addColleague(t, hq, branch, "ana", "sales")
+	seller, clerk := addColleague(t, hq, branch, "ivo", "sales"), addColleague(t, hq, branch, "bea", "billing")
+	contact := func(name string) string { return owner.add(t, "contact", api.Fields{"last_name": name}) }
+	seller.add(t, "quote", api.Fields{"contact": contact("Fabre"), "quote_date": "2026-12-01"})
+	clerk.add(t, "invoice", api.Fields{"contact": contact("Roux"), "invoice_date": "2026-12-01"})
+	company := seller.add(t, "account", api.Fields{"name": "Blanc"})
+	seller.add(t, "quote", api.Fields{"account": company, "contact": contact("Blanc"), "quote_date": "2026-12-01"})
+	branch.Sync(t, hq)
+
+	hq.WantColumn(t, "account", `owner == "`+owner.id+`"`, "name", "Fabre", "Roux")
+	hq.WantColumn(t, "contact", "account != null", "last_name", "Fabre", "Roux")
+	openDisputes(t, hq.Client, 0)
+}

@@ -140,6 +140,9 @@ func (s *Scope) checkOp(
 		return nil, nil, err
 	}
 	if !ok {
+		if ok, err = addsPersonalAccount(s.view, op, ops, newRecord != nil); ok || err != nil {
+			return nil, nil, err
+		}
 		return r, s.denialError(e, r, a), nil
 	}
 	if e.ID == crm.EntityReview {
