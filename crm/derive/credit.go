@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -107,22 +108,20 @@ func compareToLimit(limit crm.Value, amounts []crm.Value, rates *money.Converter
 // has no invoice.
 func (x *orderEntities) exposure(v recordReader, account *crm.Record, creditOf func(order *crm.Record) crm.Value) (amounts []crm.Value, _ error) {
 	invoices, payments := entity{v.Schema().Entity("invoice")}, entity{v.Schema().Entity("payment")}
-	invoiced, hasInvoice, hasDraft := map[crm.RecordID]crm.Value{}, map[crm.RecordID]bool{}, map[crm.RecordID]bool{} // by order
+	billing := orderBilling{x, v, entity{v.Schema().Entity("invoice_line")}, &linkReader{schema: v.Schema(), load: v.Record}}
+	issued, hasInvoice, hasDraft := map[crm.RecordID][]*crm.Record{}, map[crm.RecordID]bool{}, map[crm.RecordID]bool{} // by order
 	for r, err := range invoices.under(v, "account", account.ID) {
 		if err != nil {
 			return nil, err
 		}
 		order, status := invoices.Row(r).Link(field.Order), invoices.value(r, field.Status).Str()
 		hasInvoice[order] = hasInvoice[order] || status != "void"
-		hasDraft[order] = hasDraft[order] || status == "draft"
-		if status == "draft" {
-			amounts = append(amounts, times(invoices.value(r, field.Paid), -1))
-		}
-		if status == "issued" {
-			amounts = append(amounts, invoices.value(r, field.Balance))
-			if sum, ok := plus(invoiced[order], invoices.value(r, field.Total)); ok {
-				invoiced[order] = sum
-			}
+		switch status {
+		case "draft":
+			amounts, hasDraft[order] = append(amounts, times(invoices.value(r, field.Paid), -1)), true
+			billing.forEachLine(r, func(_ *crm.Record, order crm.RecordID) { hasDraft[order] = true })
+		case "issued":
+			amounts, issued[order] = append(amounts, invoices.value(r, field.Balance)), append(issued[order], r)
 		}
 	}
 	for r, err := range payments.under(v, "account", account.ID) {
@@ -137,20 +136,14 @@ func (x *orderEntities) exposure(v recordReader, account *crm.Record, creditOf f
 		if err != nil {
 			return nil, err
 		}
-		open := reduced(creditOf(r), invoiced[r.ID])
-		hasUnlinkedDraft := hasDraft[crm.RecordID{}] && x.order.value(r, field.InvoiceStatus).Str() == "all"
-		if open.Int() <= 0 || x.isHistory(r) || !hasUnlinkedDraft && x.isFullyInvoiced(r, hasInvoice[r.ID], hasDraft[r.ID]) {
+		if creditOf(r).Int() <= 0 || x.isHistory(r) || x.isFullyInvoiced(r, hasInvoice[r.ID], hasDraft[r.ID]) {
 			continue
 		}
-		billed, drafted, err := x.billedThroughLines(v, r)
-		if err != nil {
-			return nil, err
-		}
-		if open = reduced(open, billed); open.Int() > 0 && !x.isFullyInvoiced(r, hasInvoice[r.ID], hasDraft[r.ID] || drafted) {
+		if open := billing.unbilled(r, creditOf(r), issued[r.ID]); open.Int() > 0 {
 			amounts = append(amounts, open)
 		}
 	}
-	return amounts, nil
+	return amounts, billing.links.err
 }
 
 // reduced returns a - b, or a if they cannot be subtracted.
@@ -167,37 +160,63 @@ type recordReader interface {
 	Record(crm.EntityID, crm.RecordID) (*crm.Record, error)
 }
 
-// billedThroughLines looks at the invoices that bill lines of an order but do not link to the order itself. It returns
-// the amount of those lines on the issued ones, with tax, and whether any is a draft.
-func (x *orderEntities) billedThroughLines(v recordReader, order *crm.Record) (sum crm.Value, hasDraft bool, _ error) {
-	billing, links := entity{v.Schema().Entity("invoice_line")}, &linkReader{schema: v.Schema(), load: v.Record}
-	if x.order.value(order, field.InvoiceStatus).IsNull() || !billing.isChildOf("invoice") || billing.Field(field.OrderLine) == nil {
-		return sum, false, nil
-	}
-	for line, err := range x.line.under(v, "order", order.ID) {
-		if err != nil {
-			return sum, false, err
+// An orderBilling attributes invoices to orders. An invoice belongs to the order that it links to, except for the lines
+// that bill another order. The first error is kept in links.
+type orderBilling struct {
+	*orderEntities
+	v           recordReader
+	invoiceLine entity
+	links       *linkReader
+}
+
+// forEachLine calls fn for each line of an invoice that bills an order line.
+func (b orderBilling) forEachLine(invoice *crm.Record, fn func(line *crm.Record, order crm.RecordID)) {
+	for l, err := range b.invoiceLine.under(b.v, "invoice", invoice.ID) {
+		if b.links.err = cmp.Or(b.links.err, err); err != nil {
+			return
 		}
-		for l, err := range v.Children(crm.Child{Entity: billing.Entity, Field: billing.Field(field.OrderLine)}, line.ID) {
-			if err != nil {
-				return sum, false, err
-			}
-			invoice := links.follow(billing.Row(l), field.Invoice)
-			if !invoice.Exists() || invoice.Link(field.Order) == order.ID {
-				continue
-			}
-			hasDraft = hasDraft || invoice.Text(field.Status) == "draft"
-			if invoice.Text(field.Status) != "issued" {
-				continue
-			}
-			for _, name := range []string{field.TaxableAmount, field.TaxShare} {
-				if next, ok := plus(sum, billing.value(l, name)); ok {
-					sum = next
-				}
-			}
+		if ordered := b.links.follow(b.invoiceLine.Row(l), field.OrderLine); ordered.Exists() {
+			fn(l, ordered.Link(field.Order))
 		}
 	}
-	return sum, hasDraft, links.err
+}
+
+// gross returns the amount of a line of an issued invoice, with tax.
+func (b orderBilling) gross(line *crm.Record) crm.Value {
+	sum, _ := plus(b.invoiceLine.value(line, field.TaxableAmount), b.invoiceLine.value(line, field.TaxShare))
+	return sum
+}
+
+// unbilled returns an order's credit less what issued invoices have billed of it. own are those that link to the order.
+func (b orderBilling) unbilled(order *crm.Record, credit crm.Value, own []*crm.Record) crm.Value {
+	for _, invoice := range own {
+		billed := entity{b.v.Schema().EntityByID(invoice.Entity)}.value(invoice, field.Total)
+		b.forEachLine(invoice, func(line *crm.Record, of crm.RecordID) {
+			if of != order.ID {
+				billed = reduced(billed, b.gross(line))
+			}
+		})
+		credit = reduced(credit, billed)
+	}
+	if b.order.value(order, field.InvoiceStatus).IsNull() || !b.invoiceLine.isChildOf("invoice") || b.invoiceLine.Field(field.OrderLine) == nil {
+		return credit
+	}
+	byOrderLine := crm.Child{Entity: b.invoiceLine.Entity, Field: b.invoiceLine.Field(field.OrderLine)}
+	for line, err := range b.line.under(b.v, "order", order.ID) {
+		if b.links.err = cmp.Or(b.links.err, err); err != nil {
+			return credit
+		}
+		for l, err := range b.v.Children(byOrderLine, line.ID) {
+			if b.links.err = cmp.Or(b.links.err, err); err != nil {
+				return credit
+			}
+			invoice := b.links.follow(b.invoiceLine.Row(l), field.Invoice)
+			if invoice.Text(field.Status) == "issued" && invoice.Link(field.Order) != order.ID {
+				credit = reduced(credit, b.gross(l))
+			}
+		}
+	}
+	return credit
 }
 
 // isFullyInvoiced reports whether nothing of an order remains to be billed, although its own invoices may add up to

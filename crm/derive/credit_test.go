@@ -156,6 +156,21 @@ func TestCredit_CountsAnInvoiceOfOrderLinesOnce(t *testing.T) {
 	}
 }
 
+func TestCredit_DividesAnInvoiceAmongItsOrders(t *testing.T) {
+	fx := newCreditFixture(t)
+	fx.mustAccept(fx.do("create order/a account=acme order_date=1970-01-01 status=confirmed",
+		"create order_line/a1 order=a quantity=2 unit_price=30_EUR"))
+	fx.mustAccept(fx.do("create order/b account=acme order_date=1970-01-01 status=confirmed",
+		"create order_line/b1 order=b quantity=1 unit_price=20_EUR tax_rate=10"))
+	fx.mustAccept(fx.do(confirmedOrder("probe", "1000_EUR")))
+	fx.mustAccept(fx.do("create invoice/i account=acme order=a invoice_date=1970-01-01",
+		"create invoice_line/a invoice=i order_line=a1 quantity=1 unit_price=30_EUR",
+		"create invoice_line/b invoice=i order_line=b1 quantity=1 unit_price=20_EUR tax_rate=10"))
+	fx.wantOverLimit("probe", "1082.00 EUR", "100.00 EUR")
+	fx.mustAccept(fx.do("edit invoice/i status=issued"))
+	fx.wantOverLimit("probe", "1082.00 EUR", "100.00 EUR")
+}
+
 func TestCredit_ConvertsCurrencies(t *testing.T) {
 	fx := newCreditFixture(t)
 	fx.mustAccept(fx.do(confirmedOrder("a", "150_USD")))
