@@ -32,7 +32,7 @@ func order() *crm.Entity {
 			link(41, "quote", "Quote", "quote", alias("QuoteId", "QuoteNumber", "Quote.QuoteNumber")),
 			paymentTerms(42, alias("Terms", "Term")),
 			choice(45, "shipment_status", "Shipment status", fulfillmentStatus, derived),
-			choice(46, "invoice_status", "Invoice status", fulfillmentStatus, derived),
+			choice(46, "invoice_status", "Invoice status", options("partly", "all", "too_much", "credited"), derived),
 			text(50, "site", "Site", lookup(crm.LookupSite), indexed, maxBytes(120)),
 			choice(51, "approval", "Approval status", indexed, options("waiting", "approved", "refused")),
 			text(52, "shortfall", "Shortfall"),
@@ -52,8 +52,8 @@ func orderStatus(f *crm.Field) {
 	transitions("invoiced", "delivered")(f)
 }
 
-// fulfillmentStatus defines the options for how much of an order is shipped or invoiced. The field is
-// empty while nothing has been shipped or invoiced.
+// fulfillmentStatus defines the options for how much of an order is shipped. The field is empty while nothing has
+// been shipped.
 func fulfillmentStatus(f *crm.Field) { options("partly", "all", "too_much")(f) }
 
 func orderLine() *crm.Entity {

@@ -24,7 +24,7 @@ var fulfillmentKinds = [...]fulfillmentKind{
 }
 
 // fulfillmentEntities are the entities whose changes can affect fulfillment.
-var fulfillmentEntities = []string{"order", "order_line", "shipment", "shipment_line", "invoice", "invoice_line"}
+var fulfillmentEntities = []string{"order", "order_line", "shipment", "shipment_line", "invoice", "invoice_line", "credit_note"}
 
 // counts reports whether the document r counts toward the fulfilled quantities.
 func (f fulfillmentKind) counts(doc entity, r *crm.Record) bool {
@@ -66,6 +66,10 @@ func updateFulfillment(d *decide.Draft) error {
 			}
 		case now.Entity == order.ID && was != nil && order.fieldsChanged(was, now, []string{field.Status}):
 			orders.add(now.ID, order, 0)
+		default:
+			if err := orders.addCreditedOrders(d, was, now); err != nil {
+				return err
+			}
 		}
 	}
 	for _, item := range orders.list {
@@ -183,16 +187,28 @@ func (e entity) updateOrderProgress(d *decide.Draft, item *recomputeItem) error 
 		}
 		lines = append(lines, l)
 	}
-	for _, f := range fulfillmentKinds {
+	set := func(name, progress string) {
 		v := crm.Value{}
-		if progress := line.fulfillmentStatus(lines, f.quantityField); progress != "" {
+		if progress != "" {
 			v = crm.ChoiceValue(progress)
 		}
-		e.setIfValid(d, r, f.statusField, v)
+		e.setIfValid(d, r, name, v)
 	}
-	return e.updateShippedStatus(d, r.ID, slices.ContainsFunc(lines, func(l *crm.Record) bool {
-		return line.anyDerived(l, []string{field.Shipped})
-	}))
+	set(field.ShipmentStatus, line.fulfillmentStatus(lines, field.Shipped))
+	hasShipments := slices.ContainsFunc(lines, func(l *crm.Record) bool { return line.anyDerived(l, []string{field.Shipped}) })
+	if err := e.updateShippedStatus(d, r.ID, hasShipments); err != nil {
+		return err
+	}
+	invoiced := line.fulfillmentStatus(lines, field.Invoiced)
+	if invoiced == "" || invoiced == "partly" {
+		if refunded, err := e.isRestRefunded(d, r.ID, lines); err != nil {
+			return err
+		} else if refunded {
+			invoiced = "credited"
+		}
+	}
+	set(field.InvoiceStatus, invoiced)
+	return nil
 }
 
 // fulfillmentStatus compares the fulfilled quantity in each line's quantityField with the ordered

@@ -45,6 +45,31 @@ func TestFulfillment_TracksOrderProgress(t *testing.T) {
 	fx.want("order/a", "invoice_status=")
 }
 
+func TestFulfillment_RefundedOrderDoesNotWaitForAnInvoice(t *testing.T) {
+	fx := newFixture(t)
+	fx.mustAccept(fx.do("create order/a account=acme order_date=1969-01-05 status=shipped",
+		"create order_line/a order=a quantity=2 unit_price=10_EUR"))
+	invoice := func(name string) {
+		fx.mustAccept(fx.do("create invoice/"+name+" account=acme order=a invoice_date=1970-01-01 status=issued",
+			"create invoice_line/"+name+" invoice="+name+" order_line=a quantity=1 unit_price=10_EUR"))
+	}
+	refund := func(name, before, after string) {
+		payment := " invoice=" + name + " payment_date=1970-01-01 amount="
+		fx.mustAccept(fx.do("create payment/in" + name + payment + "10_EUR"))
+		fx.mustAccept(fx.do("create credit_note/" + name + " invoice=" + name + " credit_date=1970-01-01 status=issued total=10_EUR"))
+		fx.want("order/a", "invoice_status="+before)
+		fx.mustAccept(fx.do("create payment/out" + name + payment + "-10_EUR"))
+		fx.want("order/a", "invoice_status="+after)
+	}
+	invoice("i")
+	refund("i", "", "") // the other item has never been invoiced
+	invoice("j")
+	fx.want("order/a", "invoice_status=credited")
+	refund("j", "", "credited")
+	fx.mustAccept(fx.do("delete payment/outj"))
+	fx.want("order/a", "invoice_status=")
+}
+
 func TestFulfillment_MovingLineUpdatesOrder(t *testing.T) {
 	fx := newFixture(t)
 	fx.mustAccept(fx.do("create order/a account=acme order_date=2026-01-05",

@@ -82,7 +82,7 @@ function definitions(entity: Entity, userID: string | undefined, now: Date): Rec
       [
         "to_invoice",
         i18n.t("Orders to invoice"),
-        'status in ["shipped", "delivered"] && !(invoice_status in ["all", "too_much"])',
+        'status in ["shipped", "delivered"] && !(invoice_status in ["all", "too_much", "credited"])',
         "order_date",
       ],
     ],

@@ -11,6 +11,7 @@ test.each([
   ["order", { status: "draft" }, ["confirm", "cancel"]],
   ["order", { status: "confirmed", shipment_status: "partly" }, ["ship", "invoice", "return"]],
   ["order", { status: "shipped", shipment_status: "all", invoice_status: "all" }, ["return"]],
+  ["order", { status: "shipped", shipment_status: "all", invoice_status: "credited" }, ["return", "invoice"]],
   ["invoice", { status: "issued", payment_status: "open" }, ["pay", "print", "credit", "void"]],
   ["invoice", { status: "issued", payment_status: "settled", paid: { amount: "5" } }, ["print", "credit"]],
   [

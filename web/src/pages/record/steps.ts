@@ -75,6 +75,7 @@ export function stepsOf(
       if (released && shippedState !== "done" && status === "confirmed") actions.push("ship");
       if (released && invoicedState !== "done") actions.push("invoice");
       if (shippedState !== "open") actions.push("return");
+      if (released && item.invoice_status === "credited") actions.push("invoice");
       if ((unconfirmed || status === "confirmed") && !item.shipment_status && !item.invoice_status)
         actions.push("cancel");
       return {
