@@ -205,6 +205,11 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		if err := addLineTaxes(rd, unscoped, req); err != nil {
 			return err
 		}
+		if !a.cfg.Master {
+			if err := addTaxBasis(rd, unscoped, req); err != nil {
+				return err
+			}
+		}
 		if err := addInheritedValues(rd, unscoped, req.Ops); err != nil {
 			return err
 		}

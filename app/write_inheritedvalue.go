@@ -50,6 +50,24 @@ func addLineTaxes(rd, unscoped *store.Reader, req crm.Request) error {
 	return nil
 }
 
+// addTaxBasis makes each new sales document say whether its prices include tax. Held or rejected work is saved later as a
+// new edit, which gets the defaults of that day, and its total would differ from the one that the author saw.
+func addTaxBasis(rd, unscoped *store.Reader, req crm.Request) error {
+	if crm.IsImportIntent(req.Intent) {
+		return nil
+	}
+	for i := range req.Ops {
+		in, err := derive.TaxBasis(unscoped, &req.Ops[i])
+		if err != nil {
+			return err
+		}
+		if !in.Value.IsNull() {
+			setIfPermitted(rd, &req.Ops[i], in)
+		}
+	}
+	return nil
+}
+
 // setIfPermitted makes op set a value, unless the caller may not set the field.
 func setIfPermitted(rd *store.Reader, op *crm.Op, in crm.Input) {
 	changed := *op

@@ -40,3 +40,20 @@ func TestReviews_HeldTotalUsesTheDefaults(t *testing.T) {
 		c.want(heldDocuments(c.T, item.Work.Records), `ORD-LISBON-000001 Quay "draft" 231.40`) // 246 less 10%, and freight
 	})
 }
+
+func TestReviews_HeldDocumentKeepsItsTaxBasis(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		var spec schemadiff.Spec
+		must(c, json.Unmarshal([]byte(`{"entities": [{"name": "order", "fields": [{"name": "tax_included", "default": "true"}]}]}`), &spec))
+		ivo, account := addColleague(c.T, c.hq, c.branch, "ivo", "manager"), c.account("Quay")
+		c.offline(func() {
+			order := ivo.add(c.T, "order", api.Fields{"account": account, "order_date": "2026-12-01", "currency": "EUR"})
+			ivo.add(c.T, "order_line", api.Fields{"order": order, "quantity": "1", "unit_price": "100 EUR", "tax_rate": "23"})
+			c.hq.Patch(c.T, "user", ivo.id, api.Fields{"active": false})
+			_, err := c.hq.Client.Schema().Apply(c.Context(), spec, false)
+			must(c, err)
+		})
+		item := openDisputes(c.T, c.manager.Client, 1)[0]
+		c.want(heldDocuments(c.T, item.Work.Records), `ORD-LISBON-000001 Quay "draft" 123.00`)
+	})
+}

@@ -76,6 +76,27 @@ func FreightTax(v crm.View, ops []crm.Op, i int, by Seller) (crm.Input, error) {
 	return crm.Input{Field: rate.ID, Value: percent}, links.err
 }
 
+// TaxBasis returns the default of tax_included, true or false, if op creates a document without a value or a rule for it.
+// Otherwise the value is Null.
+func TaxBasis(v crm.View, op *crm.Op) (crm.Input, error) {
+	e := entity{v.Schema().EntityByID(op.Entity)}
+	if e.Entity == nil || !e.isDocument() {
+		return crm.Input{}, nil
+	}
+	f := e.compatibleField(field.TaxIncluded)
+	if f == nil || f.Retired || f.ReadOnly || slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID }) {
+		return crm.Input{}, nil
+	}
+	if creates, err := op.Creates(v); !creates || err != nil || slices.Contains(FixedAtCreation(v.Schema(), *op), f) {
+		return crm.Input{}, err
+	}
+	if f.Default == "" {
+		return crm.Input{Field: f.ID, Value: crm.BoolValue(false)}, nil
+	}
+	included, err := f.ParseText(f.Default)
+	return crm.Input{Field: f.ID, Value: included}, err
+}
+
 // sellersTax returns the tax rate of the document's letterhead, or else the default rate, or nil.
 func sellersTax(links *linkReader, v crm.View, doc crm.Row, by Seller) *crm.Setting {
 	if len(links.schema.Settings("tax_rate")) == 0 {
