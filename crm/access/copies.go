@@ -14,6 +14,8 @@ var copies = []struct{ entity, field, sourceEntity, sourceField string }{
 	{"stage_change", field.ToStage, "opportunity", field.Stage},
 	{"invoice", field.ImportedTotal, "invoice", field.Total},
 	{"invoice", field.OtherTaxable, "invoice", field.Total},
+	{"invoice", field.OpeningPaid, "invoice", field.Paid},
+	{"invoice", field.OpeningCredited, "invoice", field.Credited},
 	{"invoice_line", field.TaxableAmount, "invoice_line", field.Amount},
 	{"invoice_line", field.TaxShare, "invoice_line", field.Amount},
 	{"credit_note", field.ImportedTotal, "credit_note", field.Total},
