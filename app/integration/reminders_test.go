@@ -43,6 +43,8 @@ func TestReminder_ReachesOnlyThoseWhoOwe(t *testing.T) {
 	pay("account", account)
 	account, overpaid := issueDueInvoice(t, w, "overpaid", owner)
 	pay("invoice", w.Create(t, "invoice", api.Fields{"account": account, "invoice_date": "2026-01-01", "total": "10.00 EUR", "status": "issued"}))
+	account, prepaid := issueDueInvoice(t, w, "prepaid", owner)
+	pay("invoice", w.Create(t, "invoice", api.Fields{"account": account, "invoice_date": "2026-01-01", "total": "90.00 EUR"}))
 	w.Create(t, "suppression", api.Fields{"email": "complained@example.com", "reason": "complained"})
 	w.Mail.Limit(0, 550, dailyQuotaReply)
 	w.Advance(t, 96*time.Hour)
@@ -57,7 +59,7 @@ func TestReminder_ReachesOnlyThoseWhoOwe(t *testing.T) {
 	await(paid, "draft", "no longer applies")
 	await(unpaid, "sent", "")
 	await(complained, "failed", "suppression list")
-	for _, invoice := range []string{unallocated, overpaid} {
+	for _, invoice := range []string{unallocated, overpaid, prepaid} {
 		servertest.AwaitRuns(t, billing, "invoice", invoice, "remind-overdue-invoice waiting branch:true notify wait")
 	}
 	if m := w.Mail.Next(t); m.To != "unpaid@example.com" || w.Mail.UnreadCount() > 0 {

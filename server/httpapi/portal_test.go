@@ -422,3 +422,22 @@ func TestPortal_DeletesFormerCustomersCredentials(t *testing.T) {
 		t.Errorf("got credentials for %v, %v, want only Rui's", remaining, err)
 	}
 }
+
+// The page of invoices lists these as payments on account.
+func TestPortal_ListsThePaymentsWithoutAnIssuedInvoice(t *testing.T) {
+	t.Parallel()
+	s := newPortalFixture(t)
+	const payment = `{%q:%q,"payment_date":"2026-11-20","amount":"5 EUR"}`
+	s.createNamed(t, "unallocated", "payment", fmt.Sprintf(payment, "account", s.ids["Acme"]))
+	for _, status := range []string{"draft", "issued"} {
+		invoice := fmt.Sprintf(`{"account":%q,"invoice_date":"2026-11-20","total":"9 EUR","status":%q}`, s.ids["Acme"], status)
+		s.createNamed(t, status, "payment", fmt.Sprintf(payment, "invoice", s.createNamed(t, "", "invoice", invoice)))
+	}
+	const filter = "invoice.status%3D%3Dnull%26%26historical!%3Dtrue"
+	_, list := s.signedInCustomer(t, s.ids["EvaAcme"]).request("GET", "/portal/api/v1/payment?filter="+filter, "")
+	for name, want := range map[string]bool{"unallocated": true, "draft": true, "issued": false} {
+		if strings.Contains(list, s.ids[name]) != want {
+			t.Errorf("%s payment: want listed = %v, got %s", name, want, list)
+		}
+	}
+}

@@ -9,7 +9,7 @@ trigger:
   condition: status == "issued" && balance > 0
 steps:
   - type: branch
-    condition: account.exists(payment, invoice == null && historical != true) || account.exists(invoice, status != "draft" && balance < 0)
+    condition: account.exists(payment, invoice == null && historical != true) || account.exists(invoice, status != "draft" && balance < 0 || status == "draft" && paid > 0)
     then:
       - type: notify
         to: [owner, "role:billing"]

@@ -27,9 +27,10 @@ export function Invoices({ id }: { id?: string }) {
   );
 }
 
-// UnallocatedPayments lists the customer's payments that are not applied to an invoice yet.
+// UnallocatedPayments lists the customer's payments that are not applied to an issued invoice yet. A customer
+// cannot see a draft, so its status reads as empty.
 function UnallocatedPayments() {
-  const { data } = useRecords("payment", { filter: "invoice==null&&historical!=true", sort: "-payment_date" });
+  const { data } = useRecords("payment", { filter: "invoice.status==null&&historical!=true", sort: "-payment_date" });
   if (!data?.items.length) return null;
   return (
     <Stack gap="xs" mt="lg">
