@@ -249,7 +249,7 @@ func TestImport_EditedExportIsAnOrdinaryImport(t *testing.T) {
 	user, sales := w.AddUser(t, "sales", "hq")
 	id := w.Create(t, "lead", api.Fields{"last_name": "Lund"})
 	exportedAt := w.Record(t, "lead", id).Stamp.HLC.Time().UTC().Format(time.RFC3339Nano)
-	file := fmt.Sprintf("id,last_name,owner,updated_at\n%s,Lund,%s,%s\n,Berg,%[2]s,\n", id, user, exportedAt)
+	file := fmt.Sprintf("id,external_id,last_name,owner,updated_at\n%s,,Lund,%s,%s\n,,Berg,%[2]s,\n", id, user, exportedAt)
 	wantImport(t, w.Node, api.ImportSpec{Entity: "lead"}, file, api.JobCounts{Created: 1, Updated: 1})
 	var out api.Items[api.Notification]
 	must(t, sales.Do(t.Context(), "GET", "/api/v1/notifications", nil, &out))

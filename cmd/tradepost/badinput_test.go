@@ -153,6 +153,7 @@ var validFieldValues = map[string]inputRow{
 	"allocation":      {"site": "hq", "product": "+product"},
 	"stage_change":    {"external_id": "v#"},
 	"payment":         {"account": "@account"},
+	"return_order":    {"status": "cancelled"}, // its order has shipped nothing
 	"favorite":        {"entity": "account", "record": "+account"},
 	"follow":          {"entity": "account", "record": "+account"},
 	"web_form":        {"form_fields": "last_name"},

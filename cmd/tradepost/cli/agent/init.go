@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
+	"io/fs"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -82,7 +82,7 @@ away from the server.`,
 func initCluster(ctx context.Context, c *cli.Env, o server.InitOptions) (err error) {
 	if target := o.Settings.Backup.Target; filepath.IsAbs(target) {
 		// Creating it would put the backups on this disk if a share is not mounted.
-		if info, err := os.Stat(target); err != nil || !info.IsDir() {
+		if info, err := fs.Stat(c.DirFS(target), "."); err != nil || !info.IsDir() {
 			return cli.UsageError("--backup-target", "the directory does not exist or is not accessible; mount its disk, and create it")
 		}
 	}
