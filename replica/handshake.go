@@ -147,7 +147,10 @@ func (hs *handshaker) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome)
 			return err
 		}
 		if renumbered != nil {
-			id.Incarnation = 0 // request a new incarnation for the new sequence numbers
+			id.Incarnation = 0         // request a new incarnation for the new sequence numbers
+			if renumbered.readmitted { // the disk is not old, so its series continue
+				return j.SetIdentity(id)
+			}
 			return errors.Join(j.SetIdentity(id), renameIssuer(j, id, w.Incarnation))
 		}
 		id.Incarnation, id.Timeline = w.Incarnation, w.Timeline
@@ -179,6 +182,9 @@ func (hs *handshaker) compareHistory(j *store.JournalTx, id *store.Identity, h *
 		return renumber(j, id, w, hs.state.position())
 	}
 	if w.LastSeq == 0 {
+		if renumbered, err := hs.skipTrimmed(j, id, w); renumbered != nil || err != nil {
+			return renumbered, err
+		}
 		return hs.closeGap(j, id, w)
 	}
 	hash, known, err := chainAt(j, id, w.LastSeq)
@@ -210,6 +216,43 @@ func (hs *handshaker) closeGap(j *store.JournalTx, id *store.Identity, w *syncpr
 		return nil, hs.repairer.tolerateCorruption(err)
 	}
 	return renumberFrom(j, id, w, hs.state.position(), w.LastSeq+1)
+}
+
+// skipTrimmed renumbers the edits of a readmitted node that has dropped its first ones because a later backup had them.
+// The admin chose to continue without that backup, so those edits are recovered from the node's copies instead.
+func (hs *handshaker) skipTrimmed(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome) (*renumbering, error) {
+	if readmitted, err := hs.joinedAfterBackup(w); !readmitted || err != nil {
+		return nil, hs.repairer.tolerateCorruption(err)
+	}
+	if _, broken, err := chainBreak(j, id, w); !broken || err != nil {
+		return nil, hs.repairer.tolerateCorruption(err)
+	}
+	renumbered, err := renumberFrom(j, id, w, hs.state.position(), 1)
+	if renumbered != nil {
+		renumbered.readmitted = true
+	}
+	return renumbered, err
+}
+
+// joinedAfterBackup reports whether the base is switching to masters that had lost this node's record.
+func (hs *handshaker) joinedAfterBackup(w *syncproto.Welcome) (joined bool, _ error) {
+	p := hs.state.position()
+	lineage, err := lineageOf(w)
+	if err != nil || !p.isSwitching() {
+		return false, err
+	}
+	err = hs.files.base.View(func(tx *store.Tx) error {
+		for node, err := range tx.Scan(crm.EntityNode) {
+			if err != nil {
+				return err
+			}
+			if crm.NodeID(node.Value(crm.NodeNumber).Int()) == hs.cfg.ID.Node {
+				joined = node.Entered > max(p.rev, lineage.EndOf(p.readPoint.timeline))
+			}
+		}
+		return nil
+	})
+	return joined, err
 }
 
 // chainAt returns the chain hash after the local mutation seq, and whether it is known.

@@ -104,16 +104,22 @@ func recordGap(j *store.JournalTx, first, next crm.Seq) error {
 // endsInGap reports whether restored masters have lost mutations of another disk copy, to which the later mutations
 // of this disk are chained. This disk cannot resend them, so it must chain its own again.
 func endsInGap(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome) (bool, error) {
+	next, broken, err := chainBreak(j, id, w)
+	if err != nil || !broken {
+		return false, err
+	}
+	first, err := getNumber(j, metaGapBefore(next))
+	return first != 0 && crm.Seq(first) <= w.LastSeq+1, err
+}
+
+// chainBreak returns the journal's first Seq after the masters' last, and whether mutations are missing between them.
+func chainBreak(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome) (next crm.Seq, broken bool, _ error) {
 	e, found, err := entryAfter(j, w.LastSeq)
 	next, chained := id.NextSeq, id.Chain == w.LastHash
 	if found {
 		next, chained = e.Seq, follows(e, id.Node, w.LastHash)
 	}
-	if err != nil || chained || next == w.LastSeq+1 {
-		return false, err
-	}
-	first, err := getNumber(j, metaGapBefore(next))
-	return first != 0 && crm.Seq(first) <= w.LastSeq+1, err
+	return next, !chained && next != w.LastSeq+1, err
 }
 
 // entryAfter returns the first entry of the journal after seq.
@@ -200,6 +206,7 @@ type renumbering struct {
 	oldLastSeq, mastersLastSeq, newLastSeq crm.Seq             // the newest Seq before renumbering, at the masters, and after renumbering
 	alreadySent                            []crm.Seq           // outbox entries that the masters are assumed to have
 	newSeqs                                map[crm.Seq]crm.Seq // old Seq → new Seq
+	readmitted                             bool                // see skipTrimmed
 }
 
 // renumberingRoom is the number of bytes that a mutation leaves free for a Gap, an Original and a longer Seq.
@@ -324,7 +331,11 @@ func (s seqMapper) remap(m *crm.Mutation, prev crm.ChainHash) {
 
 // publishRenumbering logs a renumbering and records the mapping for callers that wait on an old Seq.
 func (hs *handshaker) publishRenumbering(n *renumbering) {
-	hs.cfg.Logger.Error("this disk was rolled back: its new edits were renumbered",
+	message := "this disk was rolled back: its new edits were renumbered"
+	if n.readmitted {
+		message = "this node no longer has its oldest edits; their records are offered for recovery instead"
+	}
+	hs.cfg.Logger.Error(message,
 		"local_seq", n.oldLastSeq, "masters_seq", n.mastersLastSeq,
 		"renumbered", len(n.newSeqs), "assumed_sent", n.alreadySent)
 	hs.cfg.Metrics.resync.WithLabelValues("rollback").Inc()

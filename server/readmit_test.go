@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -138,4 +140,34 @@ func TestReadmit_KeepsARemovedNodeOut(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReadmit_RecoversEditsThatALaterBackupTrimmed(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		d, ctx := newRestoreDrill(t), t.Context()
+		d.backUp()
+		d.porto.Stop()
+		d.lisbon = d.replace(d.lisbon)
+		account := d.create(d.lisbon, "account", api.Fields{"name": "Trimmed"})
+		invoice := api.Fields{"account": account, "invoice_date": "2000-01-01"}
+		d.create(d.lisbon, "invoice", invoice)
+		later, err := recovery.VerifySnapshot(ctx, d.hq.SaveSnapshot(t))
+		must(t, errors.Join(err, d.hq.Master().AnnounceBackup(ctx, later)))
+		d.lisbon.Restart(t) // the handshake trims the journal
+		d.lisbon.Sync(t, d.hq)
+		d.create(d.lisbon, "contact", api.Fields{"last_name": "Berg", "account": account})
+		d.create(d.lisbon, "account", api.Fields{"name": "Resent"})
+		d.restore()
+
+		d.awaitUnknown("[{4 lisbon}]")
+		must(t, d.hq.Client.Recovery().Readmit(ctx, 4))
+		servertest.PassTime(5 * time.Minute)
+		d.hq.WantCount(t, "account", `name == "Resent"`, 1)
+		d.hq.WantCount(t, "account", `name == "Trimmed"`, 0)
+		d.confirm(api.RecoveryRequest{List: d.list(d.lisbon).ID})
+		d.converge(d.lisbon)
+		d.hq.WantCount(t, "contact", `last_name == "Berg"`, 1)
+		d.create(d.lisbon, "invoice", invoice)
+		d.hq.WantColumn(t, "invoice", "", "number", "INV-LISBON.4-000001", "INV-LISBON.4-000002")
+	})
 }

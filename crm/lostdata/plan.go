@@ -37,6 +37,7 @@ type Branch struct {
 	Node        crm.NodeID
 	Site        string
 	territories map[crm.TerritoryID]bool // the granted territories
+	readmitted  crm.Rev                  // when its lost record was created again; 0: never
 }
 
 // Holds reports whether the branch's site has the territory.
@@ -136,7 +137,11 @@ func readBranches(v Records) (map[crm.NodeID]Branch, error) {
 		}
 		if node.Value(crm.NodeRole).Str() == "replica" && node.Value(crm.NodeStatus).Str() != "removed" {
 			n, site := crm.NodeID(node.Value(crm.NodeNumber).Int()), node.Value(crm.NodeSite).Str()
-			out[n] = Branch{n, site, grants[crm.FoldCase(site)]}
+			branch := Branch{Node: n, Site: site, territories: grants[crm.FoldCase(site)]}
+			if crm.IsLostNode(node) {
+				branch.readmitted = node.Entered
+			}
+			out[n] = branch
 		}
 	}
 	return out, nil
@@ -219,10 +224,11 @@ func (p *planner) refuse(s *saved, reason string) {
 	p.refused = append(p.refused, &Item{Branch: p.branches[s.node], Refusal: reason, Changes: []*Change{{Entity: crm.Clip(s.name), Record: s.ID}}})
 }
 
-// willResend reports whether the edit comes from a branch, which resends it by itself.
+// willResend reports whether the edit comes from a branch, which resends it by itself. One that was readmitted since
+// the restore may have dropped the edit.
 func (p *planner) willResend(s crm.Stamp) bool {
-	_, ok := p.branches[s.Node]
-	return ok
+	branch, ok := p.branches[s.Node]
+	return ok && branch.readmitted <= p.fork
 }
 
 // compare returns the change that recovers a copy, or nil if nothing was lost.
