@@ -68,8 +68,6 @@ func (r *Recovery) Reject(ctx context.Context, c *app.Call, in UnknownNodeInput)
 }
 
 func (r *Recovery) recordUnknown(ctx context.Context, c *app.Call, n crm.NodeID, intent, status string) error {
-	r.confirming.Lock() // so that two nodes of one site cannot both pass the check
-	defer r.confirming.Unlock()
 	site, req := r.Refused()[n], crm.Request{Intent: intent}
 	refuse := func(code crm.Code, message string) error {
 		return &crm.Error{Code: code, Item: fmt.Sprint("node ", n), Message: message}

@@ -136,6 +136,11 @@ func (d *decider) create(e *crm.Entity, old *crm.Record, op *crm.Op) error {
 	if err := d.assignTerritory(e, r); err != nil {
 		return err
 	}
+	if e.ID == crm.EntityNode {
+		if err := checkLostNode(d, e, r); err != nil {
+			return err
+		}
+	}
 	if e.ID == crm.EntityReview {
 		if err := d.placeNodeAlert(r); err != nil {
 			return err
