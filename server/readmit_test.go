@@ -171,3 +171,23 @@ func TestReadmit_RecoversEditsThatALaterBackupTrimmed(t *testing.T) {
 		d.hq.WantColumn(t, "invoice", "", "number", "INV-LISBON.4-000001", "INV-LISBON.4-000002")
 	})
 }
+
+func TestReadmit_ListsANodeWhoseNumberWasReused(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		branch.Stop() // it would prove the rollback
+		rollBack := snapshotDisks(t, hq)
+		porto := hq.AddBranch(t, "porto", "iberia")
+		porto.Stop()
+		rollBack()
+		hq.Restart(t)
+		hq.AddBranch(t, "faro", "iberia")
+		servertest.Start(t, porto.Settings)
+		servertest.PassTime(2 * time.Minute) // in which it tries to connect
+		list, err := hq.Client.Recovery().List(t.Context())
+		if got := fmt.Sprint(list.Displaced); err != nil || got != "[{3 porto}]" {
+			t.Errorf("got the displaced nodes %s, %v, want node 3 of porto", got, err)
+		}
+		servertest.WantCode(t, hq.Client.Recovery().Readmit(t.Context(), 3), crm.CodeGuard)
+	})
+}

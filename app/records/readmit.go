@@ -20,28 +20,37 @@ type UnknownNodeInput struct {
 
 // Unknown returns the replicas that this master refuses because they joined after the restored backup, by number. It omits
 // those that were removed since. rd must be unscoped.
-func (r *Recovery) Unknown(rd *store.Reader) (out []api.UnknownNode, _ error) {
+func (r *Recovery) Unknown(rd *store.Reader) ([]api.UnknownNode, error) { return r.refusedWith(rd, "") }
+
+// displaced is the status of a replica whose number rolled-back masters have given to another node.
+const displaced = "displaced"
+
+func (r *Recovery) refusedWith(rd *store.Reader, want string) (out []api.UnknownNode, _ error) {
 	sites := r.Refused()
 	for _, n := range slices.Sorted(maps.Keys(sites)) {
-		status, err := nodeStatus(rd, n)
+		status, err := nodeStatus(rd, n, sites[n])
 		if err != nil {
 			return nil, err
 		}
-		if status == "" {
+		if status == want {
 			out = append(out, api.UnknownNode{Node: n, Site: sites[n]})
 		}
 	}
 	return out, nil
 }
 
-// nodeStatus returns active or removed, or "" if the masters have neither a record of the node nor proof of its removal.
-func nodeStatus(rd *store.Reader, n crm.NodeID) (string, error) {
+// nodeStatus returns active, removed or displaced, or "" if the masters have neither a record of the node nor proof of
+// its removal. site is that of the replica's certificate, or "" if it has not been refused.
+func nodeStatus(rd *store.Reader, n crm.NodeID, site string) (string, error) {
 	nodes := rd.Schema().EntityByID(crm.EntityNode)
 	node, err := rd.RecordByKey(nodes, nodes.FieldByID(crm.NodeNumber), crm.IntegerValue(int64(n)))
 	if err != nil {
 		return "", err
 	}
 	if node != nil {
+		if site != "" && (node.Value(crm.NodeSite).Str() != site || node.Value(crm.NodeRole).Str() != "replica") {
+			return displaced, nil
+		}
 		return node.Value(crm.NodeStatus).Str(), nil
 	}
 	removals, err := revocation.About(rd, crm.LostNodeID(n))
@@ -73,11 +82,13 @@ func (r *Recovery) recordUnknown(ctx context.Context, c *app.Call, n crm.NodeID,
 		return &crm.Error{Code: code, Item: fmt.Sprint("node ", n), Message: message}
 	}
 	err := c.ReadAt(ctx, crm.Consistency{Level: crm.Leader}, func(rd *app.Reader) error {
-		switch current, err := nodeStatus(rd.Unscoped(), n); {
+		switch current, err := nodeStatus(rd.Unscoped(), n, site); {
 		case err != nil || current == status:
 			return err
 		case current == "removed":
 			return refuse(crm.CodeGuard, "the node was removed, so it cannot be readmitted; if you trust it, import its second copy")
+		case current == displaced:
+			return refuse(crm.CodeGuard, "another node has its number now; see `tradepost operator recovery list`")
 		case current != "":
 			return refuse(crm.CodeGuard, "the node is a member of the cluster; remove it with `tradepost node remove`")
 		case site == "":

@@ -61,13 +61,17 @@ func (r *Recovery) List(rd *app.Reader, _ app.None) (api.RecoveryList, error) {
 	if err != nil {
 		return api.RecoveryList{}, err
 	}
+	lostNumber, err := r.refusedWith(rd.Unscoped(), displaced)
+	if err != nil {
+		return api.RecoveryList{}, err
+	}
 	_, unreported, err := r.Pending(rd.Unscoped()) // first, so that an offer which arrives now is in one of the two
 	if err != nil {
 		return api.RecoveryList{}, err
 	}
 	items, err := r.plan(rd)
 	out := api.RecoveryList{ID: lostdata.ListID(items), Items: make([]api.RecoveryItem, len(items)),
-		Unreported: unreported, Unknown: unknown}
+		Unreported: unreported, Unknown: unknown, Displaced: lostNumber}
 	for i, item := range items {
 		listed := api.RecoveryItem{ID: item.ID, Node: item.Branch.Node, Site: item.Branch.Site, Conflict: item.HasConflict(), Refusal: item.Refusal}
 		for _, c := range item.Changes {

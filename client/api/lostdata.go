@@ -14,6 +14,7 @@ type RecoveryList struct {
 
 	Unreported []string      `json:"unreported,omitempty" doc:"Sites that have not yet reported what was lost, so the list may be incomplete"`
 	Unknown    []UnknownNode `json:"unknown,omitempty" doc:"Replicas that are refused until they are readmitted or rejected"`
+	Displaced  []UnknownNode `json:"displaced,omitempty" doc:"Replicas that are refused because another node got their number"`
 }
 
 // An UnknownNode is a replica with a certificate of the cluster, which joined after the restored backup.

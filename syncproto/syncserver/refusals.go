@@ -46,8 +46,8 @@ func (s *Server) recordUnknown(id auth.Identity) {
 	s.unknown[crm.NodeID(id.Node)] = id.Site
 }
 
-// UnknownReplicas returns the site of each replica that the server has refused with code node_unknown, according to its
-// certificate. The replica may have a record by now.
+// UnknownReplicas returns the site of each replica that the server has refused, according to its certificate,
+// because its number had no record or was that of another node. The replica may have a record by now.
 func (s *Server) UnknownReplicas() map[crm.NodeID]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

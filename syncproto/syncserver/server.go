@@ -234,7 +234,7 @@ func (s *Server) verifyIdentity(ctx context.Context, n crm.NodeID, id auth.Ident
 	if st, err = s.NodeStatus(n); err == nil {
 		err = st.CheckMember(id)
 	}
-	if crm.CodeOf(err) == crm.CodeNodeUnknown && id.Role == auth.RoleReplica {
+	if code := crm.CodeOf(err); (code == crm.CodeNodeUnknown || code == crm.CodeForbidden) && id.Role == auth.RoleReplica {
 		s.recordUnknown(id)
 	}
 	if err != nil {

@@ -52,11 +52,16 @@ func writeUnknownNodes(w io.Writer, nodes []api.UnknownNode) {
 
 func writeRecoveryList(w io.Writer, list api.RecoveryList) {
 	writeUnknownNodes(w, list.Unknown)
+	for _, n := range list.Displaced {
+		fmt.Fprintf(w, "Node %d of %s is refused, and its data is not listed, because the masters went back to an earlier state "+
+			"and gave its number to another node. Export the records that head office lacks at that branch, and then replace its node.\n",
+			n.Node, cli.Sanitize(n.Site))
+	}
 	switch {
 	case len(list.Unreported) > 0:
 		fmt.Fprintf(w, "The list is incomplete. These branches have not reported yet: %s. "+
 			"A branch reports about a minute after it has synced.\n", cli.Sanitize(strings.Join(list.Unreported, ", ")))
-	case len(list.Items)+len(list.Unknown) == 0:
+	case len(list.Items)+len(list.Unknown)+len(list.Displaced) == 0:
 		fmt.Fprintln(w, "No branch offers lost data. A branch that joined after the backup is shown once it tries to connect.")
 	}
 	if len(list.Items) == 0 {
