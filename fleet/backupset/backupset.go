@@ -49,7 +49,7 @@ type Drill struct {
 // contain a backup are counted, so neither a long outage nor a forward clock jump can expire all backups.
 // Periods are in UTC.
 type Retention struct {
-	Last    int `yaml:"last" json:"last"`       // number of most recent backups to keep
+	Last    int `yaml:"last" json:"last"`       // number of most recent backups, and of most recent scheduled ones, to keep
 	Daily   int `yaml:"daily" json:"daily"`     // number of days for which the latest backup is kept
 	Weekly  int `yaml:"weekly" json:"weekly"`   // number of ISO weeks for which the latest backup is kept
 	Monthly int `yaml:"monthly" json:"monthly"` // number of months for which the latest backup is kept

@@ -289,13 +289,25 @@ func TestRetention(t *testing.T) {
 	keep := backupset.Retention{Last: 2, Daily: 3, Weekly: 3, Monthly: 3}
 	for at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC); at.Month() < time.May; at = at.Add(12 * time.Hour) {
 		list = slices.Insert(list, 0, backupset.Manifest{Name: at.Format("Mon 01-02 15h"), Position: backupset.Position{CreatedAt: at}})
-		for _, expiredBackup := range expiredBackups(keep, list) {
+		for _, expiredBackup := range expiredBackups(keep, 12*time.Hour, list) {
 			list = slices.DeleteFunc(list, func(m backupset.Manifest) bool { return m.Name == expiredBackup.Name })
 		}
 	}
 	want := []string{"Thu 04-30 12h", "Thu 04-30 00h", "Wed 04-29 12h", "Tue 04-28 12h", "Sun 04-26 12h", "Sun 04-19 12h", "Tue 03-31 12h", "Sat 02-28 12h"}
 	if !slices.EqualFunc(list, want, func(m backupset.Manifest, name string) bool { return m.Name == name }) {
 		t.Errorf("kept %v, want %v", list, want)
+	}
+}
+
+func TestRetention_BurstKeepsTheScheduledBackups(t *testing.T) {
+	var list []backupset.Manifest
+	for _, minute := range []int{0, 60, 120, 130, 131, 132, 133} {
+		at := time.Date(2026, 1, 1, 0, minute, 0, 0, time.UTC)
+		list = slices.Insert(list, 0, backupset.Manifest{Name: at.Format("15:04"), Position: backupset.Position{CreatedAt: at}})
+	}
+	got, want := expiredBackups(backupset.Retention{Last: 2}, time.Hour, list), []string{"02:11", "02:10", "00:00"}
+	if !slices.EqualFunc(got, want, func(m backupset.Manifest, name string) bool { return m.Name == name }) {
+		t.Errorf("expired %v, want %v", got, want)
 	}
 }
 

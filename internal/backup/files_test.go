@@ -119,6 +119,7 @@ func TestFiles_ConcurrentBackups(t *testing.T) {
 	must(t, a.target.Verify(t.Context(), a.backupAfter(t, 0).Manifest))
 	a.wantObjects(t, 3)
 	a.backupAfter(t, time.Hour)
+	a.backupAfter(t, time.Hour) // the first two expire
 	a.wantObjects(t, 2)
 }
 

@@ -189,7 +189,7 @@ func (s *Scheduler) Backup(ctx context.Context) (backupset.Result, error) {
 		"files", m.Files, "missing_files", m.MissingFiles, "stale", m.Stale)
 	out := backupset.Result{Manifest: m, Target: s.target.name}
 	if err = errors.Join(s.storeKeys(ctx, m), snap.Announce(ctx)); err == nil { // a master that is no longer part of the cluster must not prune
-		out.Removed, err = s.target.prune(ctx, s.cfg.Cluster, m.Timeline, s.cfg.Settings.Keep, s.cfg.Now())
+		out.Removed, err = s.target.prune(ctx, s.cfg.Cluster, m.Timeline, s.cfg.Settings, s.cfg.Now())
 	}
 	if err == nil {
 		_, err = s.Schedule(ctx)
