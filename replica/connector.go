@@ -27,8 +27,9 @@ type connector struct {
 
 	relay *relay // nil if this node is not a relay
 
-	sentRevocations revocationTarget // the last upstream that received them; owned by connectLoop
-	pushedInVain    bool             // the last session sent edits and made no progress; owned by connectLoop
+	sentRevocations revocationTarget            // the last upstream that received them; owned by connectLoop
+	lastSentOptOut  map[revocationTarget]string // of each interrupted attempt; owned by connectLoop
+	pushedInVain    bool                        // the last session sent edits and made no progress; owned by connectLoop
 }
 
 // connectLoop runs one session after another until ctx ends.
@@ -96,10 +97,7 @@ func (c *connector) connectOnce(ctx context.Context) (*session, error) {
 	for _, addr := range c.selector.Ranked(ctx) {
 		s, err := c.connect(ctx, addr)
 		if unsent, ok := errors.AsType[*unsentRevocationsError](err); ok {
-			if err = c.cfg.Revocations.Send(ctx, addr, unsent.statements); err == nil {
-				c.sentRevocations = unsent.to
-			}
-			if err = cmp.Or(unsent.refusal, err); err == nil {
+			if err = cmp.Or(unsent.refusal, c.sendRevocations(ctx, unsent)); err == nil {
 				s, err = c.connect(ctx, addr)
 			}
 		}

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/revocation"
@@ -62,4 +63,35 @@ func (c *connector) checkRevocations(addr string, f syncproto.Frame) error {
 		unsent.refusal = c.handshaker.handleRefusal(f)
 	}
 	return unsent
+}
+
+// optOutBatchSize keeps a batch of opt-outs near 16 kB, which passes a link whose connections keep breaking.
+const optOutBatchSize = 40
+
+// sendRevocations sends the revocations of access, and then the opt-outs. There can be many thousands of those, so it
+// continues after the last batch that the upstream has applied.
+func (c *connector) sendRevocations(ctx context.Context, unsent *unsentRevocationsError) error {
+	to := unsent.to
+	var access, optOuts []string
+	for _, statement := range unsent.statements {
+		if revocation.IsOptOut(statement) {
+			optOuts = append(optOuts, statement)
+		} else {
+			access = append(access, statement)
+		}
+	}
+	if err := c.cfg.Revocations.Send(ctx, to.addr, access); err != nil {
+		return err
+	}
+	if c.lastSentOptOut == nil {
+		c.lastSentOptOut = map[revocationTarget]string{}
+	}
+	for batch := range slices.Chunk(optOuts[slices.Index(optOuts, c.lastSentOptOut[to])+1:], optOutBatchSize) {
+		if err := c.cfg.Revocations.Send(ctx, to.addr, batch); err != nil {
+			return err
+		}
+		c.lastSentOptOut[to] = batch[len(batch)-1]
+	}
+	c.sentRevocations, c.lastSentOptOut = to, nil
+	return nil
 }

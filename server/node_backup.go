@@ -108,7 +108,7 @@ func (k backupKeys) Version() uint64 {
 	if k.node.keys.Ring().Empty() {
 		return 0
 	}
-	return k.node.keys.Fingerprint() + k.node.keySync.erasures.Load() + k.node.backupWatch.savedRev.Load()
+	return k.node.keys.Fingerprint() + k.node.keySync.erasures.Load() + k.node.backupWatch.savedVersion(k.node.env.Now())
 }
 
 func (k backupKeys) Encode() ([]byte, error) {
