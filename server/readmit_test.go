@@ -3,10 +3,12 @@ package server_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app/fleet/health"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -189,5 +191,33 @@ func TestReadmit_ListsANodeWhoseNumberWasReused(t *testing.T) {
 			t.Errorf("got the displaced nodes %s, %v, want node 3 of porto", got, err)
 		}
 		servertest.WantCode(t, hq.Client.Recovery().Readmit(t.Context(), 3), crm.CodeGuard)
+	})
+}
+
+func TestRestore_OneReplacementSavesEveryEditOfAMissingCustomer(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		d, ctx := newRestoreDrill(t), t.Context()
+		d.backUp()
+		d.porto.Stop()
+		lost := d.create(d.hq, "account", api.Fields{"name": "Nova", "territory": "iberia"})
+		d.converge(d.lisbon)
+		d.create(d.lisbon, "order", api.Fields{"account": lost, "order_date": "2000-01-01"})
+		d.create(d.lisbon, "invoice", api.Fields{"account": lost, "invoice_date": "2000-01-01"})
+		d.create(d.lisbon, "contact", api.Fields{"account": lost, "last_name": "Berg"})
+		d.restore()
+		d.list(d.lisbon)
+
+		account := d.create(d.hq, "account", api.Fields{"name": "Nova", "territory": "iberia"})
+		page, err := d.hq.Client.Reviews().Page(ctx, client.ReviewQuery{})
+		i := slices.IndexFunc(page.Items, func(item api.ReviewItem) bool { return item.Entity == "invoice" })
+		if err != nil || i < 0 || page.Items[i].AlsoBlocked != 2 {
+			t.Fatalf("got %+v, %v, want an invoice and two other blocked edits", page.Items, err)
+		}
+		_, err = d.hq.Client.Reviews().Apply(ctx, page.Items[i].ID, api.Fields{"account": account}, 0)
+		must(t, err)
+		for _, entity := range []string{"order", "invoice", "contact"} {
+			d.hq.WantCount(t, entity, `account == "`+account+`"`, 1)
+		}
+		d.hq.WantCount(t, "review", `status == "open" && kind != "alert"`, 0)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -18,7 +19,7 @@ func (r *reapplication) run(ctx context.Context, c *app.Call) (app.Written, erro
 	for refused := 0; ; refused++ {
 		previous := r.current
 		out, err := c.WriteMany(ctx, r.next)
-		if !r.isDispute {
+		if !r.isDispute && !r.hasOthers {
 			return out, r.explain(err)
 		}
 		if err == nil {
@@ -40,7 +41,11 @@ func (r *reapplication) explainPartial(err error, refused int) error {
 		return err
 	}
 	e := app.ErrorOf(err)
-	e.Message += "; the other edits were saved, and this item lists what is left"
+	if r.hasOthers {
+		e.Message += "; the other edits were saved"
+	} else {
+		e.Message += "; the other edits were saved, and this item lists what is left"
+	}
 	return &e
 }
 
@@ -55,11 +60,13 @@ var editRefusals = []crm.Code{
 // so their number is not limited, and a repeated request continues where the last one stopped.
 //
 // For a dispute, these are the entries up to the requested one. Those that are refused stay open. For any other item,
-// they are its own edit and those that were rejected because of it, up to the first that is refused.
+// they are its own edit and those that were rejected because of it, up to the first that is refused. If the reviewer
+// replaces a missing record, they include all edits that need it, and those that are refused stay open.
 type reapplication struct {
 	id      crm.RecordID                                     // the review item in the request
 	resolve func(*app.Reader, crm.RecordID, *app.Edit) error // builds the edit that applies and closes one item
 	inBulk  bool                                             // the reviewer has not compared the edits with the current values
+	fields  api.Fields                                       // the reviewer's corrections of the requested item
 	owners  ownerKeeper
 
 	planned   bool
@@ -68,6 +75,8 @@ type reapplication struct {
 	closing   []crm.Op      // ops left over from the last edit: they close current and assign owners
 	attempted int           // the number of items that have been current
 	isDispute bool
+	hasOthers bool                          // see planReplacement
+	link      linkCorrection                // applies to all items
 	before    map[crm.RecordRef]*crm.Record // each affected record before the first edit; nil if it was missing
 	applied   map[crm.EditID]bool           // the edits with which earlier requests applied entries of the dispute
 	checked   map[crm.RecordRef]bool        // the records that have passed checkTerritories
@@ -116,7 +125,10 @@ func (r *reapplication) plan(rd *app.Reader, named *crm.Record) (err error) {
 	if isOpen(named) || len(r.items) == 0 {
 		r.items = slices.Insert(r.items, 0, named)
 	}
-	return err
+	if err != nil || len(r.fields) == 0 {
+		return err
+	}
+	return r.planReplacement(rd, named)
 }
 
 func (r *reapplication) planDispute(rd *app.Reader, named *crm.Record) error {
@@ -379,9 +391,6 @@ func checkAccountHeld(rd *app.Reader, item *crm.Record) error {
 // and so are those that change more than business data.
 func dependentsOf(rd *app.Reader, item *crm.Record) (out []*crm.Record, err error) {
 	e := rd.Schema().EntityByID(crm.EntityReview)
-	needsOwnReview := func(op crm.OpJSON) bool { // a branch must not hide a change of access behind a harmless item
-		return !rd.Schema().Entity(op.Entity).IsBusinessData()
-	}
 	queue, visited := []*crm.Record{item}, map[crm.RecordID]bool{item.ID: true}
 	for last := item; ; {
 		id := last.Value(crm.ReviewDependsOn).Link()
@@ -404,9 +413,7 @@ func dependentsOf(rd *app.Reader, item *crm.Record) (out []*crm.Record, err erro
 			if isRetry(other) && !isRetry(queue[0]) { // skip a failed retry: the original item holds the same edit
 				continue
 			}
-			ops := parseReviewOps(other.Value(crm.ReviewOps).Str())
-			applies := isOpen(other) && len(ops) > 0 && crm.CompareEntries(item, other) < 0 &&
-				!slices.ContainsFunc(ops, needsOwnReview) && !isForbidden(rd, ops...)
+			applies := isOpen(other) && crm.CompareEntries(item, other) < 0 && appliesUnread(rd, other)
 			if visited[other.ID] || !applies && other.Value(crm.ReviewResolution).Str() != "apply" {
 				continue
 			}
@@ -418,6 +425,15 @@ func dependentsOf(rd *app.Reader, item *crm.Record) (out []*crm.Record, err erro
 	}
 	slices.SortFunc(out, crm.CompareEntries)
 	return out, nil
+}
+
+// appliesUnread reports whether the caller may apply an entry's edit together with another.
+func appliesUnread(rd *app.Reader, entry *crm.Record) bool {
+	ops := parseReviewOps(entry.Value(crm.ReviewOps).Str())
+	needsOwnReview := func(op crm.OpJSON) bool { // a branch must not hide a change of access behind a harmless item
+		return !rd.Schema().Entity(op.Entity).IsBusinessData()
+	}
+	return len(ops) > 0 && !slices.ContainsFunc(ops, needsOwnReview) && !isForbidden(rd, ops...)
 }
 
 // isRetry reports whether the review item holds a rejected attempt to apply another review item.

@@ -34,6 +34,9 @@ func (q *reviewQueue) describe(entries []*crm.Record) (api.ReviewItem, error) {
 	if err == nil {
 		err = describeHeld(rd, entries, &item)
 	}
+	if err == nil {
+		err = q.describeMissing(rec, &item)
+	}
 	if i := slices.Index(item.Actions, "dismiss"); i >= 0 && len(entries) > 1 && d.checkDiscard(rd) != nil {
 		item.Actions = slices.Delete(item.Actions, i, i+1)
 	}
@@ -218,7 +221,7 @@ func applyItem(ctx context.Context, c *app.Call, r *reapplication, req api.Resol
 	var corrected string // the record that gets the fields
 	var shown *crm.Record
 	var shownEdit crm.Request
-	var link linkCorrection // also applies to the dependent edits
+	r.fields = req.Fields
 	r.resolve = func(rd *app.Reader, id crm.RecordID, ed *app.Edit) error {
 		_, entry, err := app.LiveRecord(rd.Reader, "review", id)
 		if err != nil {
@@ -237,11 +240,11 @@ func applyItem(ctx context.Context, c *app.Call, r *reapplication, req api.Resol
 			corrected = subject
 		}
 		if isShown && entry.Value(crm.ReviewCode).Str() == string(crm.CodeNotFound) {
-			link = findLinkCorrection(ops, entry.Value(crm.ReviewMessage).Str(), req.Fields)
+			r.link = findLinkCorrection(ops, entry.Value(crm.ReviewMessage).Str(), req.Fields)
 		}
 		fields := maps.Clone(req.Fields)
-		if link.field != "" {
-			delete(fields, link.field)
+		if r.link.field != "" {
+			delete(fields, r.link.field)
 		}
 		if len(req.Rows) > 0 && (isShown || isBlocked) {
 			r.corrections = rowsOf(ops, req.Rows)
@@ -253,7 +256,7 @@ func applyItem(ctx context.Context, c *app.Call, r *reapplication, req api.Resol
 			}
 			r.corrections[subject] = fields
 		}
-		link.addTo(r.corrections, ops)
+		r.link.addTo(r.corrections, ops)
 		if err = buildApplyEdit(rd, entry, r.corrections, ed); isShown {
 			shown, shownEdit = entry, ed.Request
 		}

@@ -124,6 +124,8 @@ type reviewQueue struct {
 	*app.Reader
 	sites   map[crm.NodeID]string // api.HeadOffice for a master; see loadSites
 	aliases map[string]string     // the value in sites for each name that a caller may give, in lower case
+
+	byMissing map[crm.RecordID][]*crm.Record // see linkingTo
 }
 
 type queuedItem struct {

@@ -48,6 +48,9 @@ type ReviewItem struct {
 	Edited     bool          `json:"edited,omitempty" doc:"The field was edited again after the conflict"`
 	Others     []ReviewValue `json:"others,omitempty" doc:"The latest other value of each author, at most 5"`
 	OtherCount int           `json:"other_count,omitempty" doc:"Number of all other values"`
+
+	MissingName string `json:"missing_name,omitempty" doc:"Name of the missing record that the edit links to, if it is known"`
+	AlsoBlocked int    `json:"also_blocked,omitempty" doc:"Number of other edits that are applied too if that record is replaced"`
 }
 
 // HeadOffice stands for the site of any master in the review queue.

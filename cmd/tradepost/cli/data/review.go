@@ -184,6 +184,12 @@ func writeReviewItem(w io.Writer, item api.ReviewItem) {
 			printLine("           %s", formatOp(op))
 		}
 	}
+	if item.MissingName != "" {
+		printLine("  missing  %s", item.MissingName)
+	}
+	if item.AlsoBlocked > 0 {
+		printLine("  also     other edits that apply also applies if you replace the missing record: %d", item.AlsoBlocked)
+	}
 	if item.Dependents > 0 {
 		printLine("  later    dependent edits that apply also applies: %d", item.Dependents)
 	}

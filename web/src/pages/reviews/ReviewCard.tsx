@@ -110,6 +110,7 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
         {field && (item.kept || item.lost) && <Values item={item} field={field} />}
         {item.work ? <OfflineWork work={item.work} /> : holdsWork(item) && <HeldDocuments item={item} />}
         {item.kind !== "duplicate" && <HeldOps ops={item.ops ?? []} />}
+        {item.missing_name && <Text>{i18n.t("The missing customer is {name}.", { name: item.missing_name })}</Text>}
         {invalidField && actions.includes("apply") && hasRows && entity && (
           <RowInputs entity={entity} field={invalidField} rows={rows} typed={typedRows} onChange={setTypedRows} />
         )}
@@ -130,6 +131,14 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
             {i18n.t(
               "{n, plural, one {# later edit depends on this one and is saved with it.} other {# later edits depend on this one and are saved with it.}}",
               { n: item.dependents },
+            )}
+          </Text>
+        ) : null}
+        {item.also_blocked && link && actions.includes("apply") ? (
+          <Text size="sm">
+            {i18n.t(
+              "{n, plural, one {# other edit needs the same record and is saved with your choice.} other {# other edits need the same record and are saved with your choice.}}",
+              { n: item.also_blocked },
             )}
           </Text>
         ) : null}
