@@ -33,8 +33,8 @@ var (
 )
 
 // passLateValues passes on the values of a lead that were entered concurrently with its conversion, whichever arrives first.
-// They replace what the conversion put into a record that it created. Any other record may be one that their author
-// cannot edit, so it keeps its value, and a review item has the lead's.
+// They replace what the conversion put into a record that it created, if their site holds it. Any other record may be one
+// that their author cannot edit, so it keeps its value, and a review item has the lead's.
 func (step conversionStep) passLateValues(was, lead *crm.Record, m LeadMapping) error {
 	conversion := step.Row(lead).Cell(m.link)
 	if was == nil || conversion == nil {
@@ -60,9 +60,9 @@ func (step conversionStep) passLateValues(was, lead *crm.Record, m LeadMapping) 
 			late.Value = crm.ChoicesValue(slices.Concat(target.Value(to.ID).Set(), c.Value.Set())...)
 		}
 		isCopy := current == nil || current.Stamp == conversion.Stamp || current.Value.Equal(was.Value(from.ID))
-		switch {
-		case late.Value.Equal(target.Value(to.ID)):
-		case isNew && isCopy && !to.Unique && to.Check(late.Value) == nil:
+		switch isHeld := step.d.Writable(target); {
+		case isHeld && late.Value.Equal(target.Value(to.ID)): // otherwise the outcome would disclose another site's value
+		case isHeld && isNew && isCopy && !to.Unique && to.Check(late.Value) == nil:
 			step.d.Enter(target, to.ID, late.Value)
 		default:
 			step.d.ReportUnapplied(target, to, late, fmt.Sprintf(
