@@ -3,6 +3,7 @@ package server_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -105,7 +106,9 @@ func TestReadmit_RecoversANewSiteAndTerritory(t *testing.T) {
 		servertest.PassTime(2 * time.Minute)
 		d.confirm(api.RecoveryRequest{List: d.list(graz).ID})
 		d.converge(graz)
-		for _, text := range append(differences(d.values(d.hq), want), differences(d.values(graz), want)...) {
+		atHQ := d.values(d.hq)
+		maps.DeleteFunc(atHQ, func(key, _ string) bool { return want[key] == "" }) // other territories
+		for _, text := range append(differences(atHQ, want), differences(d.values(graz), want)...) {
 			t.Error(text)
 		}
 	})

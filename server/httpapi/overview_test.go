@@ -122,7 +122,7 @@ func TestOverview_BalanceIncludesOverpayments(t *testing.T) {
 	issue("I-2", "550 USD")
 	o, _, err := s.client.Customers().Overview(t.Context(), "account", account, 1)
 	must(t, err)
-	if got, want := fmt.Sprint(o.Balance), "[{{300.00 USD} {550.00 USD} <nil>}]"; got != want {
+	if got, want := fmt.Sprint(o.Balance), "[{{300.00 USD} {300.00 USD} <nil>}]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -216,7 +216,8 @@ func (m *permissionMatrix) newMarkedField(e *crm.Entity, f *crm.Field) *markedFi
 		"file.entity": "account", "file.record": m.ids["account"].String(), "mass_update.entity": "account",
 		"favorite.record": m.ids["account"].String(), "favorite.user": "system",
 		"follow.entity": "account", "follow.record": m.ids["account"].String(), "follow.user": "system",
-		"user.time_zone": "Europe/Lisbon", "calendar.time_zone": "Europe/Lisbon", "report_schedule.dashboard": nil}
+		"return_order.status": "cancelled", // its order has shipped nothing
+		"user.time_zone":      "Europe/Lisbon", "calendar.time_zone": "Europe/Lisbon", "report_schedule.dashboard": nil}
 	if value, ok := fixedValues[e.Name+"."+f.Name]; ok {
 		v.value, v.marker = value, ""
 		return v
