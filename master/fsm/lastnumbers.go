@@ -25,21 +25,21 @@ func (f Fork) continueSeries(tx *store.Tx) error {
 		if i < 0 {
 			return invalid("name an entity that has document numbers, and its last number, as in invoice=INV-000123")
 		}
-		field := e.Fields[i]
+		numbered := e.Fields[i]
 		last, err := strconv.ParseInt(number, 10, 32)
-		if counter := field.Numbering("").Parser()(number); counter > 0 {
+		if counter := numbered.Numbering("").Parser()(number); counter > 0 {
 			last = counter
 		} else if err != nil || last < 0 {
 			return invalid("this is not a number of head office's series; give the whole number, or 0 if none was issued")
 		}
-		highest, err := highestNumber(tx, e, field)
+		highest, err := highestNumber(tx, e, numbered)
 		if err != nil {
 			return err
 		}
-		if highest = max(highest, f.Replaced.highest[field.Series]); last < highest {
+		if highest = max(highest, f.Replaced.highest[numbered.Series]); last < highest {
 			return invalid("the backup or the replaced database has a document with the higher number %d; check the last number", highest)
 		}
-		if err := putNumbers(tx, map[string]int64{field.Series: last}); err != nil {
+		if err := putNumbers(tx, map[string]int64{numbered.Series: last}); err != nil {
 			return err
 		}
 	}
