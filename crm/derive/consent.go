@@ -79,24 +79,6 @@ func updateConsentSummary(d *decide.Draft, item *recomputeItem) error {
 	return nil
 }
 
-// recordsAbout returns the records of the named entities that link to a contact or lead.
-func (e entity) recordsAbout(d *decide.Draft, person *crm.Record, names ...string) ([]*crm.Record, error) {
-	var out []*crm.Record
-	for _, name := range names {
-		child := e.entityNamed(d, name)
-		if child.Entity == nil || child.Field(e.Name) == nil || child.Field(e.Name).Target != e.Name {
-			continue
-		}
-		for r, err := range d.Children(crm.Child{Entity: child.Entity, Field: child.Field(e.Name)}, person.ID) {
-			if err != nil {
-				return nil, err
-			}
-			out = append(out, r)
-		}
-	}
-	return out, nil
-}
-
 // activeConsents returns the sorted "purpose:channel" pairs that one person's consents allow. A withdrawal
 // also ends every consent for the same purpose and channel that was not given after it, such as one that
 // came from a duplicate record. If that affects only some channels of a consent for any channel, the others

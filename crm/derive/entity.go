@@ -240,3 +240,21 @@ func (e entity) linkedRecord(d *decide.Draft, r *crm.Record, name string) (*crm.
 	}
 	return target, nil
 }
+
+// recordsAbout returns the records of the named entities that link to a contact or lead.
+func (e entity) recordsAbout(d *decide.Draft, person *crm.Record, names ...string) ([]*crm.Record, error) {
+	var out []*crm.Record
+	for _, name := range names {
+		child := e.entityNamed(d, name)
+		if child.Entity == nil || child.Field(e.Name) == nil || child.Field(e.Name).Target != e.Name {
+			continue
+		}
+		for r, err := range d.Children(crm.Child{Entity: child.Entity, Field: child.Field(e.Name)}, person.ID) {
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, r)
+		}
+	}
+	return out, nil
+}
