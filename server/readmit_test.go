@@ -57,10 +57,10 @@ func TestReadmit_RecoversTheWorkOfAReplacedNode(t *testing.T) {
 		if err != nil || len(result.Unknown) != 1 || !hasProblem(t, d.hq, health.CodeRecoveryPending) {
 			t.Errorf("got %+v, %v, want the recovery to stay pending for the refused node", result, err)
 		}
-		servertest.WantCode(t, d.hq.Client.Recovery().Readmit(ctx, 5), crm.CodeNotFound)
+		servertest.WantCode(t, d.hq.Client.Nodes().Approve(ctx, 5, api.NodeApproval{}), crm.CodeNotFound)
 		d.lisbon.Stop()
 		for range 2 {
-			must(t, d.hq.Client.Recovery().Readmit(ctx, 4))
+			must(t, d.hq.Client.Nodes().Approve(ctx, 4, api.NodeApproval{}))
 		}
 		if !hasProblem(t, d.hq, health.CodeRecoveryPending) {
 			t.Error("the master does not wait for the readmitted node's report")
@@ -100,9 +100,9 @@ func TestReadmit_RecoversANewSiteAndTerritory(t *testing.T) {
 		d.restore()
 
 		d.awaitUnknown("[{4 graz}]")
-		servertest.WantCode(t, d.hq.Client.Recovery().Readmit(ctx, 4), crm.CodeNotFound)
+		servertest.WantCode(t, d.hq.Client.Nodes().Approve(ctx, 4, api.NodeApproval{}), crm.CodeNotFound)
 		addSite()
-		must(t, d.hq.Client.Recovery().Readmit(ctx, 4))
+		must(t, d.hq.Client.Nodes().Approve(ctx, 4, api.NodeApproval{}))
 		servertest.PassTime(2 * time.Minute)
 		d.confirm(api.RecoveryRequest{List: d.list(graz).ID})
 		d.converge(graz)
@@ -130,17 +130,18 @@ func TestReadmit_KeepsARemovedNodeOut(t *testing.T) {
 				servertest.Start(t, stolen.Settings)
 				d.awaitUnknown("[{4 lisbon}]")
 				if proof == "late" {
-					must(t, d.hq.Client.Recovery().Readmit(ctx, 4))
+					must(t, d.hq.Client.Nodes().Approve(ctx, 4, api.NodeApproval{}))
 				}
 				d.converge(servertest.Start(t, d.porto.Settings))
 				d.hq.WantCount(t, "node", `number == 4 && status == "active"`, 0)
-				servertest.WantCode(t, d.hq.Client.Recovery().Readmit(ctx, 4), crm.CodeGuard)
+				servertest.WantCode(t, d.hq.Client.Nodes().Approve(ctx, 4, api.NodeApproval{}), crm.CodeGuard)
 
 				servertest.Start(t, third.Settings)
 				d.awaitUnknown("[{5 lisbon}]")
 				d.hq.Join(t, "lisbon", auth.RoleReplica)
-				servertest.WantCode(t, d.hq.Client.Recovery().Readmit(ctx, 5), crm.CodeGuard)
-				must(t, d.hq.Client.Recovery().Reject(ctx, 5))
+				servertest.WantCode(t, d.hq.Client.Nodes().Approve(ctx, 5, api.NodeApproval{}), crm.CodeGuard)
+				_, err := d.hq.Client.Nodes().Remove(ctx, 5, api.NodeRemoval{Stolen: proof == "late"})
+				must(t, err)
 				d.awaitUnknown("[]")
 			})
 		})
@@ -165,7 +166,7 @@ func TestReadmit_RecoversEditsThatALaterBackupTrimmed(t *testing.T) {
 		d.restore()
 
 		d.awaitUnknown("[{4 lisbon}]")
-		must(t, d.hq.Client.Recovery().Readmit(ctx, 4))
+		must(t, d.hq.Client.Nodes().Approve(ctx, 4, api.NodeApproval{}))
 		servertest.PassTime(5 * time.Minute)
 		d.hq.WantCount(t, "account", `name == "Resent"`, 1)
 		d.hq.WantCount(t, "account", `name == "Trimmed"`, 0)
@@ -193,7 +194,7 @@ func TestReadmit_ListsANodeWhoseNumberWasReused(t *testing.T) {
 		if got := fmt.Sprint(list.Displaced); err != nil || got != "[{3 porto}]" {
 			t.Errorf("got the displaced nodes %s, %v, want node 3 of porto", got, err)
 		}
-		servertest.WantCode(t, hq.Client.Recovery().Readmit(t.Context(), 3), crm.CodeGuard)
+		servertest.WantCode(t, hq.Client.Nodes().Approve(t.Context(), 3, api.NodeApproval{}), crm.CodeGuard)
 	})
 }
 

@@ -13,11 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// UnknownNodeInput is the input of [Recovery.Readmit] and [Recovery.Reject].
-type UnknownNodeInput struct {
-	Node crm.NodeID `path:"node" doc:"Node number"`
-}
-
 // Unknown returns the replicas that this master refuses because they joined after the restored backup, by number. It omits
 // those that were removed since. rd must be unscoped.
 func (r *Recovery) Unknown(rd *store.Reader) ([]api.UnknownNode, error) { return r.refusedWith(rd, "") }
@@ -60,20 +55,37 @@ func nodeStatus(rd *store.Reader, n crm.NodeID, site string) (string, error) {
 	return "", err
 }
 
+// IsUnknown reports whether n is a node of [Recovery.Unknown].
+func (r *Recovery) IsUnknown(ctx context.Context, c *app.Call, n crm.NodeID) (bool, error) {
+	return app.Query(ctx, c, func(rd *app.Reader) (bool, error) {
+		unknown, err := r.Unknown(rd.Unscoped())
+		return slices.ContainsFunc(unknown, func(u api.UnknownNode) bool { return u.Node == n }), err
+	})
+}
+
+// WasLost reports whether this master has refused n as unknown, or a master has created its record again.
+func (r *Recovery) WasLost(ctx context.Context, c *app.Call, n crm.NodeID) (bool, error) {
+	return app.Query(ctx, c, func(rd *app.Reader) (bool, error) {
+		nodes := rd.Schema().EntityByID(crm.EntityNode)
+		node, err := rd.Unscoped().RecordByKey(nodes, nodes.FieldByID(crm.NodeNumber), crm.IntegerValue(int64(n)))
+		return r.Refused()[n] != "" || node != nil && crm.IsLostNode(node), err
+	})
+}
+
 // Readmit makes a node of [Recovery.Unknown] a member again, under its own number. It then recovers like any other
 // branch. Repeating it changes nothing.
 //
 // The error has crm.CodeNotFound if the node has not connected to this master or its site does not exist, and
 // crm.CodeGuard if the node was removed or its site has another replica.
-func (r *Recovery) Readmit(ctx context.Context, c *app.Call, in UnknownNodeInput) (app.None, error) {
-	return app.None{}, r.recordUnknown(ctx, c, in.Node, "node.readmit", "active")
+func (r *Recovery) Readmit(ctx context.Context, c *app.Call, n crm.NodeID) error {
+	return r.recordUnknown(ctx, c, n, "node.readmit", "active")
 }
 
 // Reject records a node of [Recovery.Unknown] as removed. Repeating it changes nothing.
 //
 // The error has crm.CodeNotFound if the node has not connected to this master, and crm.CodeGuard if it is a member.
-func (r *Recovery) Reject(ctx context.Context, c *app.Call, in UnknownNodeInput) (app.None, error) {
-	return app.None{}, r.recordUnknown(ctx, c, in.Node, "node.reject", "removed")
+func (r *Recovery) Reject(ctx context.Context, c *app.Call, n crm.NodeID) error {
+	return r.recordUnknown(ctx, c, n, "node.reject", "removed")
 }
 
 func (r *Recovery) recordUnknown(ctx context.Context, c *app.Call, n crm.NodeID, intent, status string) error {
@@ -86,7 +98,7 @@ func (r *Recovery) recordUnknown(ctx context.Context, c *app.Call, n crm.NodeID,
 		case err != nil || current == status:
 			return err
 		case current == "removed":
-			return refuse(crm.CodeGuard, "the node was removed, so it cannot be readmitted; if you trust it, import its second copy")
+			return refuse(crm.CodeGuard, "the node was removed, so it cannot be approved; if you trust it, import its second copy")
 		case current == displaced:
 			return refuse(crm.CodeGuard, "another node has its number now; see `tradepost operator recovery list`")
 		case current != "":

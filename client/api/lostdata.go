@@ -13,7 +13,7 @@ type RecoveryList struct {
 	Items []RecoveryItem `json:"items"`
 
 	Unreported []string      `json:"unreported,omitempty" doc:"Sites that have not yet reported what was lost, so the list may be incomplete"`
-	Unknown    []UnknownNode `json:"unknown,omitempty" doc:"Replicas that are refused until they are readmitted or rejected"`
+	Unknown    []UnknownNode `json:"unknown,omitempty" doc:"Replicas that are refused until they are approved or removed"`
 	Displaced  []UnknownNode `json:"displaced,omitempty" doc:"Replicas that are refused because another node got their number"`
 }
 
@@ -88,5 +88,5 @@ type RecoveryFinishResult struct {
 	Finished []string `json:"finished,omitempty" doc:"Sites whose recovery the request has finished"`
 	Pending  []string `json:"pending,omitempty" doc:"Sites whose recovery is still pending"`
 
-	Unknown []UnknownNode `json:"unknown,omitempty" doc:"Replicas that are refused until they are readmitted or rejected"`
+	Unknown []UnknownNode `json:"unknown,omitempty" doc:"Replicas that are refused until they are approved or removed"`
 }

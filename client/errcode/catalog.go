@@ -303,7 +303,7 @@ var Catalog = []Group{
 		{"second_copy_other", 0, 0, "A replica's `backup.target` also holds a copy that the replica does not maintain.",
 			"Import that folder with `tradepost backup import`, and delete it after the next backup."},
 		{"node_unknown", 403, ExitDenied, "The masters do not recognize a replica, usually because it joined after a restored backup.",
-			"Keep its data directory, and readmit it with `tradepost operator recovery readmit` at a master."},
+			"Keep its data directory, and approve it with `tradepost node approve NUMBER` at a master."},
 		{"second_copy_imported", 0, 0, "An administrator imported edits of a node that had been removed.",
 			"If the node was stolen, check those edits."},
 		{"backup_identity", 0, ExitDenied, "The key cannot decrypt the backup.",

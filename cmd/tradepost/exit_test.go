@@ -65,6 +65,8 @@ func TestUsageErrors(t *testing.T) {
 		{"report order --limit -1", "--limit"},
 		{"record search acme --limit 0", "--limit"},
 		{"record search acme --limit 101", "--limit"},
+		{"operator recovery confirm --site lisbon", "requires --finish"},
+		{"operator recovery confirm --finish --overwrite", "either items or --list"},
 		{"node remove seven", "no node has this number"},
 		{"node remove 7 --yes", "no such node"},
 		{"record create account created_at=2026-01-01", "set by the system"},

@@ -106,14 +106,14 @@ func RecoveryPending(offering, unreported []string, unknown []api.UnknownNode) *
 		causes = append(causes, "these branches have not yet reported what the restore lost: "+strings.Join(unreported, ", "))
 	}
 	for _, n := range unknown {
-		causes = append(causes, fmt.Sprintf("node %d of %s joined after the backup, and is refused until you readmit it", n.Node, n.Site))
+		causes = append(causes, fmt.Sprintf("node %d of %s joined after the backup, and is refused until you approve it", n.Node, n.Site))
 	}
 	if causes == nil {
 		return nil
 	}
 	return &warning(CodeRecoveryPending, strings.Join(causes, "; "),
 		"Run `tradepost operator recovery list` when the branches have connected, and confirm the list. "+
-			"To decline what is left, run `tradepost operator recovery finish`.")[0]
+			"To decline what is left, run `tradepost operator recovery confirm --finish`.")[0]
 }
 
 // AwaitingRecovery returns the problem of a replica that may have records which the restored masters lack.
@@ -226,7 +226,7 @@ func refusal(code crm.Code) []api.NodeProblem {
 				"\"Recover from a surviving master\" in docs/operations/backup.md.")
 	case crm.CodeNodeUnknown: // it joined after a restored backup
 		return failure(code, "the node cannot sync, because the masters do not recognize it",
-			"Keep its data directory. Run `tradepost operator recovery list` at a master, and readmit the node.")
+			"Keep its data directory. Run `tradepost operator recovery list` at a master, and approve the node.")
 	}
 	return nil
 }

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,7 +21,7 @@ import (
 
 func recoveryCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{Use: "recovery", Short: "Recover data that a restore lost from the branches"},
-		recoveryList(c), recoveryConfirm(c), recoveryFinish(c), recoveryReadmit(c), recoveryReject(c))
+		recoveryList(c), recoveryConfirm(c))
 }
 
 func recoveryList(c *cli.Env) *cobra.Command {
@@ -46,7 +46,7 @@ func writeUnknownNodes(w io.Writer, nodes []api.UnknownNode) {
 	for _, n := range nodes {
 		fmt.Fprintf(w, "Node %d of %s joined after the backup, so it is refused, and its data is not listed. "+
 			"Ask the branch whether it still has that computer, and run one of:\n"+
-			"  tradepost operator recovery readmit %[1]d\n  tradepost operator recovery reject %[1]d\n", n.Node, cli.Sanitize(n.Site))
+			"  tradepost node approve %[1]d\n  tradepost node remove %[1]d\n", n.Node, cli.Sanitize(n.Site))
 	}
 }
 
@@ -98,7 +98,7 @@ func writeRecoveryList(w io.Writer, list api.RecoveryList) {
 			"and keep the current value wherever there is a conflict, run:\n"+
 			"  tradepost operator recovery confirm --list %s\n", list.ID)
 	}
-	fmt.Fprintln(w, "\nTo end the recovery without the listed items, run:\n  tradepost operator recovery finish")
+	fmt.Fprintln(w, "\nTo end the recovery without the listed items, run:\n  tradepost operator recovery confirm --finish")
 }
 
 // recoveryDetails returns one line for a new record, or one for each field of another change.
@@ -142,39 +142,89 @@ func recoveryValue(value json.RawMessage) string {
 
 func recoveryConfirm(c *cli.Env) *cobra.Command {
 	var req api.RecoveryRequest
-	cmd := &cobra.Command{Use: "confirm [ITEM...]", Short: "Recover listed data",
+	var finish bool
+	var sites []string
+	cmd := &cobra.Command{Use: "confirm [ITEM...]", Short: "Recover listed data, or end the recovery",
 		Long: `Recover the given items, or with --list all items, of "tradepost operator recovery list". The
 IDs identify what was shown: an item or list that has changed since is not recovered. The rejected
 edits that needed the recovered records are applied too. Repeating the command changes nothing.
 
-Values that were entered since the restore are kept, unless you name the item and pass --overwrite.`,
+Values that were entered since the restore are kept, unless you name the item and pass --overwrite.
+
+With --finish, decline what is left, so that the masters and branches stop reporting
+recovery_pending. A branch that has not reported yet stays pending, unless you name it with --site.
+Nothing is deleted: you can confirm an item until 30 days after the restore.`,
 		Example: `  tradepost operator recovery confirm --list 5f1c09ab7e3d42c8a6b0d914
-  tradepost operator recovery confirm 0b7e55d1c2a94f3e8d6a7c10 --overwrite`}
+  tradepost operator recovery confirm 0b7e55d1c2a94f3e8d6a7c10 --overwrite
+  tradepost operator recovery confirm --finish
+  tradepost operator recovery confirm --finish --site lisbon`}
 	cmd.Flags().StringVar(&req.List, "list", "", "ID of the list, to recover all of its items")
 	cmd.Flags().BoolVar(&req.Overwrite, "overwrite", false, "also replace values that were entered since the restore")
+	cmd.Flags().BoolVar(&finish, "finish", false, "end the recovery, and decline what is left")
+	cmd.Flags().StringSliceVar(&sites, "site", nil, "with --finish, end it only for these sites, even if they have not reported")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if req.Items = args; (req.List == "") == (len(args) == 0) {
+		req.Items = args
+		ctx, recovers := cmd.Context(), req.List != "" || len(args) > 0
+		switch {
+		case len(sites) > 0 && !finish:
+			return cli.UsageError("--site", "it requires --finish")
+		case req.List != "" && len(args) > 0, !recovers && (!finish || req.Overwrite):
 			return cli.UsageError("ITEM", `specify either items or --list, with the IDs from "tradepost operator recovery list"`)
 		}
 		cl, err := c.Client()
 		if err != nil {
 			return err
 		}
-		result, err := cl.Recovery().Confirm(cmd.Context(), req)
-		if err != nil {
+		var result api.RecoveryResult
+		if recovers {
+			if result, err = cl.Recovery().Confirm(ctx, req); err != nil {
+				return err
+			}
+		}
+		if len(result.Failures) > 0 {
+			message := cli.FormatCount(len(result.Failures), "item") + " failed; correct the cause and list the items again"
+			err = &crm.Error{Code: result.Failures[0].Code, Op: "recover", Message: message}
+		} else if finish && recovers {
+			err = checkRecovered(ctx, cl, req, result)
+		}
+		var finished api.RecoveryFinishResult
+		if finish && err == nil {
+			finished, err = cl.Recovery().Finish(ctx, api.RecoveryFinishRequest{Sites: sites})
+		}
+		if err != nil && !recovers {
 			return err
 		}
-		err = c.Print(struct {
+		printErr := c.Print(struct {
 			SchemaVersion int `json:"schema_version"`
 			api.RecoveryResult
-		}{cli.SchemaVersion, result}, func(w io.Writer) { writeRecoveryResult(w, result) })
-		if err != nil || len(result.Failures) == 0 {
-			return err
-		}
-		message := cli.FormatCount(len(result.Failures), "item") + " failed; correct the cause and list the items again"
-		return &crm.Error{Code: result.Failures[0].Code, Op: "recover", Message: message}
+			api.RecoveryFinishResult
+		}{cli.SchemaVersion, result, finished}, func(w io.Writer) {
+			if recovers {
+				writeRecoveryResult(w, result)
+			}
+			if finish && err == nil {
+				writeRecoveryFinish(w, finished)
+			}
+		})
+		return cmp.Or(err, printErr)
 	}
 	return cmd
+}
+
+// checkRecovered keeps --finish from declining what req was meant to recover: items that have changed since they were
+// listed, or the next round of a large recovery.
+func checkRecovered(ctx context.Context, cl *client.Client, req api.RecoveryRequest, result api.RecoveryResult) error {
+	if req.List == "" && len(result.NotListed) == 0 {
+		return nil
+	}
+	list, err := cl.Recovery().List(ctx)
+	for _, item := range list.Items {
+		if item.Refusal == "" && !item.Conflict {
+			const message = "more items can be recovered; list them again, or decline them with --finish alone"
+			return &crm.Error{Code: crm.CodeGuard, Op: "finish recovery", Message: message}
+		}
+	}
+	return err
 }
 
 func writeRecoveryResult(w io.Writer, r api.RecoveryResult) {
@@ -191,65 +241,35 @@ func writeRecoveryResult(w io.Writer, r api.RecoveryResult) {
 	}
 }
 
-func recoveryFinish(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "finish [SITE...]", Short: "End the recovery without the data that is still listed",
-		Long: `Decline the items that "tradepost operator recovery list" still shows, so that the masters and
-branches stop reporting recovery_pending. A branch that has not reported yet stays pending, unless
-you name its site. Nothing is deleted: you can confirm an item until 30 days after the restore.`,
-		Example: `  tradepost operator recovery finish
-  tradepost operator recovery finish lisbon`,
-		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, sites []string) error {
-			result, err := cl.Recovery().Finish(ctx, api.RecoveryFinishRequest{Sites: sites})
-			if err != nil {
-				return err
-			}
-			return c.Print(struct {
-				SchemaVersion int `json:"schema_version"`
-				api.RecoveryFinishResult
-			}{cli.SchemaVersion, result}, func(w io.Writer) {
-				writeUnknownNodes(w, result.Unknown)
-				if len(result.Pending) > 0 {
-					fmt.Fprintf(w, "The recovery is still pending for %s. Wait for their reports, or name them in this command.\n",
-						cli.Sanitize(strings.Join(result.Pending, ", ")))
-				} else if len(result.Unknown) == 0 {
-					fmt.Fprintln(w, "The recovery is finished.")
-				}
-			})
-		})}
+func writeRecoveryFinish(w io.Writer, r api.RecoveryFinishResult) {
+	writeUnknownNodes(w, r.Unknown)
+	if len(r.Pending) > 0 {
+		fmt.Fprintf(w, "The recovery is still pending for %s. Wait for their reports, or name them with --site.\n",
+			cli.Sanitize(strings.Join(r.Pending, ", ")))
+	} else if len(r.Unknown) == 0 {
+		fmt.Fprintln(w, "The recovery is finished.")
+	}
 }
 
-func recoveryReadmit(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "readmit NUMBER", Short: "Readmit a branch that joined after the backup", Args: cli.WantArgs("NUMBER"),
-		Long: `Make a node that "tradepost operator recovery list" shows as refused a member again. It keeps its
-number series, sends its edits, and offers the records that the restore lost. It also receives its
-site's data, so first make sure that the computer was not stolen.`,
-		Example: `  tradepost operator recovery readmit 7`,
-		RunE:    decideUnknownNode(c, client.Recovery.Readmit, "Readmitted node %d. List the lost data again when it has synced.\n")}
-}
+// statusRefused is the status that lookUpNodeOrRefused gives to a replica that joined after the restored backup.
+const statusRefused = "refused"
 
-func recoveryReject(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "reject NUMBER", Short: "Remove a branch that joined after the backup", Args: cli.WantArgs("NUMBER"),
-		Long: `Permanently remove a node that "tradepost operator recovery list" shows as refused. Its data is not
-recovered. If it was stolen, then run "tradepost node remove NUMBER --stolen".`,
-		Example: `  tradepost operator recovery reject 7`,
-		RunE:    decideUnknownNode(c, client.Recovery.Reject, "Removed node %d.\n")}
-}
-
-// decideUnknownNode takes only a number, because a stolen node and its replacement have the same site.
-func decideUnknownNode(
-	c *cli.Env, decide func(client.Recovery, context.Context, crm.NodeID) error, doneFormat string,
-) func(*cobra.Command, []string) error {
-	return cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-		n, err := strconv.ParseUint(args[0], 10, 32)
-		if err != nil {
-			return cli.UsageError("NUMBER", `specify a node number from "tradepost operator recovery list"`)
+// lookUpNodeOrRefused is like lookUpNode, but also finds a replica that joined after the restored backup. It does so
+// only by number, because a stolen node and its replacement have the same site.
+func lookUpNodeOrRefused(ctx context.Context, c *cli.Env, nodeArg string) (*client.Client, api.Node, error) {
+	cl, n, err := lookUpNode(ctx, c, nodeArg)
+	if cl == nil || crm.CodeOf(err) != crm.CodeNotFound {
+		return cl, n, err
+	}
+	list, listErr := cl.Recovery().List(ctx)
+	if listErr != nil {
+		return cl, n, errors.Join(err, listErr)
+	}
+	for _, unknown := range list.Unknown {
+		if unknown.Node == n.Node {
+			n.Site, n.Role, n.Status = unknown.Site, "replica", statusRefused
+			return cl, n, nil
 		}
-		if err := decide(cl.Recovery(), ctx, crm.NodeID(n)); err != nil {
-			return err
-		}
-		return c.Print(struct {
-			SchemaVersion int    `json:"schema_version"`
-			Node          uint64 `json:"node"`
-		}{cli.SchemaVersion, n}, func(w io.Writer) { fmt.Fprintf(w, doneFormat, n) })
-	})
+	}
+	return cl, n, err
 }

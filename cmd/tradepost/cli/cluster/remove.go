@@ -38,6 +38,7 @@ waiting to join, it revokes the join token.
 A master is removed only if a healthy majority remains. A connected branch is drained
 first, so that the masters have all of its edits and files. For a branch that cannot
 connect, import its second copy with "tradepost backup import", and then pass --force.
+After a restore, name a branch that joined after the backup by its number.
 
 ` + replicaRemovalEffects + "\n\n" + masterRemovalEffects,
 		Example: `  tradepost node remove lisbon
@@ -56,10 +57,11 @@ connect, import its second copy with "tradepost backup import", and then pass --
 				return err
 			}
 		}
-		cl, n, err := lookUpNode(ctx, c, args[0])
+		cl, n, err := lookUpNodeOrRefused(ctx, c, args[0])
 		if err != nil {
 			return err
 		}
+		how.Force = how.Force || n.Status == statusRefused // it cannot be drained
 		warnOfRollout(ctx, c, cl)
 		if err := confirmRemoval(c, n, how); err != nil {
 			return err
