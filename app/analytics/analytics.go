@@ -36,7 +36,7 @@ func AsOf(rd *app.Reader, text string) (time.Time, error) {
 	}
 	day, err := time.Parse(time.DateOnly, text)
 	if err != nil {
-		return day, app.Invalid("as_of", "%q is not a date; use the form 2026-03-31", app.Truncate(text))
+		return day, app.Invalid("as_of", "%q is not a date; use the format 2026-03-31", app.Truncate(text))
 	}
 	return day, nil
 }

@@ -45,7 +45,7 @@ func Receivables(rd *app.Reader, q api.ReceivablesQuery) (out api.ReceivablesRep
 	}
 	if q.AsOf != "" {
 		if day, err = time.Parse(time.DateOnly, q.AsOf); err != nil {
-			return out, app.Invalid("as_of", "%q is not a date; use the form 2026-03-31", app.Truncate(q.AsOf))
+			return out, app.Invalid("as_of", "%q is not a date; use the format 2026-03-31", app.Truncate(q.AsOf))
 		}
 	}
 	l := newLedger(rd, crm.DateValue(day), crm.RecordID{})

@@ -59,7 +59,7 @@ func (r Renderer) Statement(ctx context.Context, c *app.Call, in StatementInput)
 }
 
 func (in StatementInput) period(now time.Time) (from, to time.Time, err error) {
-	const notADate = "%q is not a date; use the form 2026-03-31"
+	const notADate = "%q is not a date; use the format 2026-03-31"
 	if to, err = time.Parse(time.DateOnly, cmp.Or(in.To, now.Format(time.DateOnly))); err != nil {
 		return from, to, app.Invalid("to", notADate, app.Truncate(in.To))
 	}
