@@ -35,6 +35,7 @@ type sourceStage struct {
 	position      float64        // +Inf if unknown
 	probabilities map[string]int // rows by probability
 	target        *plannedStage
+	isOutdated    bool // the target had the most common probability, and was given another here
 }
 
 // A plannedStage is a stage that exists, or that the setup creates.
@@ -255,7 +256,25 @@ func (p *pipelinePlan) add(s *sourceStage) {
 	}
 	if s.result == "" || s.result == result {
 		s.target, stage.probability = stage, cmp.Or(stage.probability, s.probability(p.system))
+		s.isOutdated = p.hadProbability(stage, s.probability(p.system))
 	}
+}
+
+// hadProbability reports whether an edit has replaced a stage's probability of that many percent.
+func (p *pipelinePlan) hadProbability(stage *plannedStage, percent string) bool {
+	if stage.isNew || percent == "" {
+		return false
+	}
+	rec, err := p.rd.Record(catalog.Stage, stage.id)
+	if p.fail(err); rec == nil {
+		return false
+	}
+	past, err := p.rd.History(rec)
+	p.fail(err)
+	return slices.ContainsFunc(past, func(r *crm.Record) bool {
+		v := p.rd.FullSchema().EntityByID(catalog.Stage).Row(r).Value(field.Probability)
+		return !v.IsNull() && approximate(v.String()) == approximate(percent)
+	})
 }
 
 // namedResult returns won or lost if that is all that a stage's name says, and otherwise "".
@@ -388,7 +407,11 @@ func (p *stagePlan) choices(schema *crm.Schema) map[stageKey]stageChoice {
 		stages := all.In(pipeline.Key)
 		own := stages.Named(s.target.id.String())
 		if stage := cmp.Or(own, stages.Closest(s.target.name, s.target.result)); stage != nil {
-			out[k] = stageChoice{pipeline: pipeline.Name, stage: stage.Name, result: stage.Result, isSubstitute: own == nil}
+			choice := stageChoice{pipeline: pipeline.Name, stage: stage.Name, result: stage.Result, isSubstitute: own == nil}
+			if s.isOutdated {
+				choice.formerProbability = mostCommon(s.probabilities)
+			}
+			out[k] = choice
 		}
 	}
 	return out

@@ -17,6 +17,8 @@ type stageChoice struct {
 	pipeline, stage string
 	result          string // of that stage; "" if it does not exist
 	isSubstitute    bool   // the caller could not create the row's own stage
+
+	formerProbability string // one that the stage no longer has, as the file writes it; "" if there is none
 }
 
 func isClosed(result string) bool { return result == crm.ResultWon || result == crm.ResultLost }
@@ -36,6 +38,10 @@ func (m *mapping) translateStage(row *fileRow) {
 	pipeline.text, stage.text = choice.pipeline, choice.stage
 	if isClosed(choice.result) { // the stage determines them
 		tr.value(row, field.Probability).text, tr.value(row, field.ForecastCategory).text = "", ""
+	}
+	probability := tr.value(row, field.Probability)
+	if former := choice.formerProbability; former != "" && approximate(probability.text) == approximate(former) {
+		probability.text = ""
 	}
 	column := tr.Rules[tr.Index("stage")].Columns[0]
 	switch isUnknown := choice.result == "" && choice.stage != ""; { // parsing reports an unknown stage

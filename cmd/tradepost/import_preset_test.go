@@ -205,6 +205,20 @@ func TestImportPreset_DefaultStagesGetProbabilities(t *testing.T) {
 	wantExportedRows(t, d, "opportunity", "name", `probability == 50`, "A")
 }
 
+func TestImportPreset_LaterExportKeepsTheStagesProbability(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	const deals = "Record ID,Deal Name,Pipeline,Deal Stage,Is Deal Closed?,Deal probability\n" +
+		"1,A,Pose,Visite,false,0.2\n2,B,Pose,Visite,false,0.2\n3,Own,Pose,Visite,false,0.65\n"
+	const companies = "Record ID,Company name\n1,Erdre\n"
+	mustRun(t, d, "import", tempFolder(t, "companies.csv", companies, "deals.csv", deals))
+	mustRun(t, d, "record", "update", "stage", exportedRows(t, d, "stage", "id", `name == "Visite"`), "probability=30")
+
+	mustRun(t, d, "import", tempFolder(t, "companies.csv", companies, "deals.csv", deals+"4,New,Pose,Visite,false,0.2\n"))
+	wantExportedRows(t, d, "opportunity", "name", `name == "New" && probability == 30`, "New")
+	wantExportedRows(t, d, "opportunity", "name", `probability == 65`, "Own")
+}
+
 func TestImportPreset_OwnTerms(t *testing.T) {
 	t.Parallel()
 	d := newTestNode(t)

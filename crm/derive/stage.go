@@ -55,10 +55,30 @@ func (step stageStep) applyStage(was, now *crm.Record) error {
 		return nil
 	}
 	step.applyStageDefaults(now, stage)
-	if was == nil || step.value(was, field.Stage).IsNull() || step.value(was, field.Stage).Equal(stage.Value()) {
+	hasMoved := was != nil && !step.value(was, field.Stage).IsNull() && !step.value(was, field.Stage).Equal(stage.Value())
+	step.replaceImportedDefaults(now, stage, hasMoved)
+	if !hasMoved {
 		return nil
 	}
 	return step.recordStageChange(was, now)
+}
+
+// replaceImportedDefaults makes an imported opportunity follow its stage. Other systems export the stage's values with
+// each opportunity, so one that equals the stage's does not count as entered. Any other probability from another
+// system lasts until a user changes the stage.
+func (step stageStep) replaceImportedDefaults(r *crm.Record, stage *crm.Setting, hasMoved bool) {
+	isImport := crm.IsImportIntent(step.d.Mutation().Intent)
+	for _, name := range stageDefaultFields {
+		v := stageDefault(step.d.Schema(), stage, name)
+		if v.IsNull() || !step.hasEnteredValue(r, name) {
+			continue
+		}
+		cell := step.Row(r).Cell(name)
+		isOutdated := hasMoved && name == field.Probability && r.IsMigrated(cell.Stamp)
+		if isImport && isSameValue(cell.Value, v) || !isImport && isOutdated {
+			step.setIfValid(step.d, r, name, v)
+		}
+	}
 }
 
 // AssignStage gives an opportunity a pipeline and one of its stages. It does nothing to other records, or when called

@@ -85,6 +85,21 @@ func TestBusiness_StageSetsProbability(t *testing.T) {
 	fx.want("opportunity/r", "probability=10")
 }
 
+func TestBusiness_ImportedProbabilityFollowsStage(t *testing.T) {
+	fx := newSalesFixture(t)
+	fx.intent = "opportunity.import"
+	fx.mustAccept(fx.do("create opportunity/usual name=Usual account=acme probability=10",
+		"create opportunity/own name=Own account=acme probability=65"))
+	fx.intent = crm.MigrationIntent("opportunity")
+	fx.mustAccept(fx.do("create opportunity/migrated name=Migrated account=acme probability=20"))
+	fx.intent = ""
+	fx.want("opportunity/migrated", "probability=20")
+	for name, want := range map[string]string{"usual": "25", "own": "65", "migrated": "25"} {
+		fx.mustAccept(fx.do("edit opportunity/" + name + " stage=Qualification"))
+		fx.want("opportunity/"+name, "probability="+want)
+	}
+}
+
 func TestBusiness_OpportunityAmountSumsLines(t *testing.T) {
 	fx := newSalesFixture(t)
 	fx.mustAccept(fx.do("create opportunity/o name=Clocks account=acme amount=100_EUR"))
