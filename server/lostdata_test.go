@@ -229,6 +229,28 @@ func itemOf(list api.RecoveryList, record string) api.RecoveryItem {
 	return api.RecoveryItem{}
 }
 
+func TestRecovery_KeepsOpeningAmounts(t *testing.T) {
+	servertest.InVirtualTime(t, testRecoveryKeepsOpeningAmounts)
+}
+
+func testRecoveryKeepsOpeningAmounts(t *testing.T) {
+	d := newRestoreDrill(t)
+	account := d.create(d.hq, "account", api.Fields{"name": "Old", "territory": "iberia"})
+	d.backUp()
+	invoice := d.create(d.hq, "invoice", api.Fields{"account": account, "invoice_date": "2000-01-01", "currency": "EUR"})
+	d.create(d.hq, "invoice_line", api.Fields{"invoice": invoice, "quantity": 1, "unit_price": "100.00 EUR", "description": "Cork"})
+	d.patch(d.hq, "invoice", invoice, api.Fields{"status": "issued"})
+	d.patch(d.hq, "invoice", invoice, api.Fields{"paid": "60.00 EUR"})
+	d.create(d.hq, "payment", api.Fields{"invoice": invoice, "payment_date": "2000-01-01", "amount": "30.00 EUR"})
+	d.converge(d.lisbon, d.porto)
+
+	d.restore()
+	d.confirm(api.RecoveryRequest{List: d.list(d.lisbon, d.porto).ID})
+	if got := d.values(d.hq)["invoice "+invoice+" balance"]; got != "10.00 EUR" {
+		t.Errorf("got a balance of %q, want 10.00 EUR", got)
+	}
+}
+
 // TestRecovery_LosesNothing restores a backup that lacks records and values from head office, and edits that two
 // branches made on them. After one confirmation, every node must have every value that existed before.
 func TestRecovery_LosesNothing(t *testing.T) { servertest.InVirtualTime(t, testRecoveryLosesNothing) }

@@ -302,6 +302,10 @@ func (p *planner) isConflict(s *saved, lost crm.Stamp, cur *crm.Cell) bool {
 // the time and place of the recovery.
 var eventFields = []string{field.ClosedAt, field.RespondedAt, field.ConvertedAt, field.From, field.Site, field.Snapshot}
 
+// openingFields names the read-only field that keeps what was entered in a field before it became derived. Only
+// entering that value again brings it back.
+var openingFields = map[string]string{field.Paid: field.OpeningPaid, field.Credited: field.OpeningCredited}
+
 // creation completes the change for a record that does not exist.
 func (p *planner) creation(c *Change) (*Change, error) {
 	s := c.source
@@ -315,10 +319,13 @@ func (p *planner) creation(c *Change) (*Change, error) {
 		if f == nil || cell.Value.IsNull() || f.ReadOnly && !f.Historical && !f.Internal {
 			continue
 		}
+		v := cell.Value
 		if cell.Stamp.Derived() && p.in.IsDerived(s.e, f) && !slices.Contains(eventFields, f.Name) {
-			continue
+			if v = s.e.Row(s.Record).Value(openingFields[f.Name]); v.IsNull() {
+				continue
+			}
 		}
-		c.Fields = append(c.Fields, Value{Field: f, Saved: cell.Value})
+		c.Fields = append(c.Fields, Value{Field: f, Saved: v})
 	}
 	return c, nil
 }
