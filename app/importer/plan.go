@@ -118,9 +118,7 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 // fillProfile fills in the file profile from the results of the analysis.
 func (p *Plan) fillProfile(result analysis, prof *profiler) {
 	p.Warnings = append(p.Warnings, p.mapping.presetWarnings()...)
-	if p.mapping.leavesPaymentsUnallocated() {
-		p.Warnings = append(p.Warnings, unallocatedWarning)
-	}
+	p.Warnings = append(p.Warnings, p.mapping.paymentWarnings()...)
 	p.Rows, p.SHA256, p.Encoding, p.evidence = result.rows, result.hash, p.spec.Encoding, prof.evidence
 	if p.mapping.preset != nil {
 		p.SourceSystem = p.mapping.preset.Preset.Name

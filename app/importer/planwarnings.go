@@ -142,12 +142,24 @@ func (m *migration) warnOfAbsentRecords(rd *store.Reader) error {
 	return nil
 }
 
-const unallocatedWarning = "these payments name no invoice, so each reduces its account's balance; if they paid invoices " +
-	"that you do not import, add a column named historical with the value true"
+const (
+	unallocatedWarning = "these payments name no invoice, so each reduces its account's balance; if they paid invoices " +
+		"that you do not import, add a column named historical with the value true"
+	openingWarning = "if an invoice was imported as partly paid, payments dated up to that day count as part of its paid amount; " +
+		"if these payments are new, add a column named historical with the value false"
+)
 
-// leavesPaymentsUnallocated reports whether the rows are payments that name no invoice and are not marked as historical.
-func (m *mapping) leavesPaymentsUnallocated() bool {
-	explains := func(t target) bool { return t.field.Name == field.Invoice || t.field.Name == field.Historical }
-	return m.entity.Name == "payment" && !slices.ContainsFunc(m.targets, explains) &&
-		!slices.ContainsFunc(m.constants, func(c constant) bool { return explains(c.target) })
+// paymentWarnings says how payments change balances, unless the rows state whether they are historical.
+func (m *mapping) paymentWarnings() []string {
+	sets := func(name string) bool {
+		return slices.ContainsFunc(m.targets, func(t target) bool { return t.field.Name == name }) ||
+			slices.ContainsFunc(m.constants, func(c constant) bool { return c.field.Name == name })
+	}
+	switch {
+	case m.entity.Name != "payment" || sets(field.Historical):
+		return nil
+	case sets(field.Invoice):
+		return []string{openingWarning}
+	}
+	return []string{unallocatedWarning}
 }

@@ -158,8 +158,8 @@ func (o opening) isExceeded(rest crm.Value) bool {
 	return rest.Int() < 0
 }
 
-// markHistoricalPayments marks the payments that an import allocates to an invoice with an opening amount, unless they
-// are dated after it or the import has a value of its own. They would otherwise count twice.
+// markHistoricalPayments marks the payments that an import allocates to an invoice with an opening amount, unless it
+// cannot include them or the import has a value of its own. They would otherwise count twice.
 func markHistoricalPayments(d *decide.Draft) error {
 	if !strings.HasSuffix(d.Mutation().Intent, crm.IntentImportSuffix) {
 		return nil
@@ -180,9 +180,19 @@ func markHistoricalPayments(d *decide.Draft) error {
 		if invoice == nil {
 			continue
 		}
-		if o := entityOf(d, invoice).storedOpening(invoice); !o.paid.IsNull() && crm.Compare(payment.Value(field.PaymentDate), o.date) <= 0 {
+		if entityOf(d, invoice).openingMayInclude(invoice, payment) {
 			d.Set(now, f.ID, crm.BoolValue(true))
 		}
 	}
 	return nil
+}
+
+// openingMayInclude reports whether a payment can be part of an invoice's opening amount. It cannot if it is dated
+// later, or if it exceeds that amount and fits in the balance.
+func (e entity) openingMayInclude(invoice *crm.Record, payment crm.Row) bool {
+	o, amount := e.storedOpening(invoice), payment.Value(field.Amount)
+	if o.paid.IsNull() || crm.Compare(payment.Value(field.PaymentDate), o.date) > 0 {
+		return false
+	}
+	return crm.Compare(amount, o.paid) <= 0 || crm.Compare(amount, e.value(invoice, field.Balance)) > 0
 }

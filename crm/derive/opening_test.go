@@ -26,6 +26,7 @@ func TestOpening_CountsOnce(t *testing.T) {
 		{"all old payments", "paid=60_EUR", []string{old + "60_EUR"}, "balance=40.00_EUR"},
 		{"some old payments", "paid=60_EUR", []string{old + "20_EUR", pay + "40_EUR"}, "balance=0.00_EUR"},
 		{"more old payments", "paid=60_EUR", []string{old + "70_EUR"}, "balance=30.00_EUR"},
+		{"imported payment of the rest", "paid=40_EUR", []string{old + "60_EUR"}, "balance=0.00_EUR"},
 		{"not historical after all", "paid=60_EUR", []string{old + "20_EUR", "edit payment/old historical=false"}, "balance=20.00_EUR"},
 		{"later imported payment", "paid=60_EUR",
 			[]string{"import create payment/p invoice=i payment_date=1970-01-02 amount=40_EUR"}, "balance=0.00_EUR"},
