@@ -30,7 +30,7 @@ import { PaymentDialog } from "./PaymentDialog";
 import { QuantitiesDialog } from "./QuantitiesDialog";
 import css from "./record.module.css";
 import { uncredited } from "./returns";
-import { type Action, stepsOf } from "./steps";
+import { type Action, needsLines, stepsOf } from "./steps";
 
 const MoveCreditDialog = lazy(() => import("./MoveCreditDialog"));
 
@@ -134,6 +134,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
   const isReturn = document.name === "return_order";
   const lacksPrice =
     fieldsNamed(lineEntity, ["unit_price"]).length > 0 && lines.some((line) => !line.unit_price && !line.amount);
+  const lacksLines = (action: Action) => lines.length === 0 && needsLines(document.name, action);
   const currentStepIndex = steps.findLastIndex((step) => step.state !== "open");
   return (
     <Stack gap="xs">
@@ -162,7 +163,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
               <Button
                 key={action}
                 variant={i === 0 && action !== "return" ? "filled" : "default"}
-                disabled={busy || (lines.length === 0 && action !== "void" && action !== "cancel")}
+                disabled={busy || lacksLines(action) || (action === "credit" && !linesLoaded)}
                 loading={runAction.isPending && runAction.variables === action}
                 onClick={handlerFor(action)}
               >
@@ -170,7 +171,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
               </Button>
             ),
           )}
-          {linesLoaded && lines.length === 0 && actions.length > 0 && (
+          {linesLoaded && actions.some(lacksLines) && (
             <Text size="sm">{i18n.t("Add at least one line first.")}</Text>
           )}
         </Group>

@@ -7,7 +7,7 @@ import { api, fetchPage } from "../../api/client";
 import { useCanCreate } from "../../api/currentUser";
 import { fetchItem, queryClient, useEntity } from "../../api/hooks";
 import { createdKey, mutate, newID, type Op } from "../../api/records";
-import type { Field, Item } from "../../api/types";
+import type { Field, Item, Money } from "../../api/types";
 import { ClockWarning } from "../../ui/ClockWarning";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { type FieldErrors, validateFields } from "../../ui/form/errors";
@@ -22,7 +22,8 @@ import {
   toDateTimeLocal,
   toInputValue,
 } from "../../ui/inputValue";
-import { fieldsNamed } from "../../ui/labels";
+import { colon, fieldsNamed } from "../../ui/labels";
+import { formatMoney } from "../../ui/Value";
 import { IssueWarnings, useIssueWarnings } from "./IssueWarnings";
 import { PaymentDialog } from "./PaymentDialog";
 import { returnable, spread } from "./returns";
@@ -121,6 +122,7 @@ const titleOfLine = (line: Item) =>
   String(line.description ?? (line.product as { title?: string } | undefined)?.title ?? line.line_number);
 
 // QuantitiesDialog asks how much of each line goes into the next document. An empty cell means none.
+// An invoice without lines is credited in full.
 export function QuantitiesDialog({ document, item, lines, action, returned, onClose }: Props) {
   const spec = specs[action];
   const targetEntity = useEntity(spec.creates);
@@ -172,7 +174,8 @@ export function QuantitiesDialog({ document, item, lines, action, returned, onCl
     const lineQuantities = eligibleLines
       .map((line): [Item, string] => [line, parseNumber(quantityOf(line)) ?? "0"])
       .filter(([, n]) => (action === "return" ? Number(n) > 0 : Number(n) !== 0));
-    if (lineQuantities.length === 0) return setErrorMessage(i18n.t("Enter a quantity for at least one line."));
+    if (lineQuantities.length === 0 && lines.length > 0)
+      return setErrorMessage(i18n.t("Enter a quantity for at least one line."));
     const [tooMany] = lineQuantities.find(([line, n]) => maximum && Number(n) > maximumOf(line)) ?? [];
     if (tooMany)
       return setErrorMessage(`${titleOfLine(tooMany)}: ${i18n.t("You cannot return more than was shipped.")}`);
@@ -212,7 +215,7 @@ export function QuantitiesDialog({ document, item, lines, action, returned, onCl
           setQuantities((old) => ({ ...old, ...Object.fromEntries(done) }));
         }
         const written = await convert(sources.at(-1) ?? item.id);
-        const createdID = sources.length === 1 && written.records?.[0]?.id; // for several, the user stays on the return
+        const createdID = sources.length <= 1 && written.records?.[0]?.id; // for several, the user stays on the return
         // If the issued invoice cannot be loaded, its page shows the error. An error here would suggest issuing it again.
         if (createdID && mode === "pay") toPay = await fetchItem("invoice", createdID).catch(() => undefined);
         if (createdID && action !== "ship" && !toPay) {
@@ -242,6 +245,9 @@ export function QuantitiesDialog({ document, item, lines, action, returned, onCl
               checked={shippedOnly}
               onChange={(e) => setShippedOnly(e.currentTarget.checked)}
             />
+          )}
+          {lines.length === 0 && Boolean(item.total) && (
+            <Text>{i18n.t("Total") + colon() + formatMoney(item.total as Money)}</Text>
           )}
           {!shippedOnly && (
             <Table verticalSpacing={4}>

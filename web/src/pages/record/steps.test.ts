@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { expect, test } from "vitest";
-import { stepsOf } from "./steps";
+import { needsLines, stepsOf } from "./steps";
 
 i18n.loadAndActivate({ locale: "en", messages: {} });
 
@@ -45,4 +45,11 @@ test.each([
   const invoices = payments.map((payment_status) => ({ status: "issued", payment_status }));
   const { steps } = stepsOf("order", record({ status: "confirmed", invoice_status }), invoices.map(record));
   expect(steps.at(-1)).toEqual({ label: "Paid", state: want });
+});
+
+test("an invoice without lines can be settled, but not issued", () => {
+  const blocked = (item: object) => stepsOf("invoice", record(item)).actions.filter((a) => needsLines("invoice", a));
+  expect(blocked({ status: "issued", payment_status: "open" })).toEqual([]);
+  expect(blocked({ status: "issued", payment_status: "settled", balance: { amount: "-5" } })).toEqual([]);
+  expect(blocked({ status: "draft" })).toEqual(["issue"]);
 });

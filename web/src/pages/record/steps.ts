@@ -26,6 +26,12 @@ const stateOf = (status: unknown): Step["state"] => (status === "partly" ? "part
 
 const isZero = (value: unknown) => Number((value as Money | undefined)?.amount ?? 0) === 0;
 
+// needsLines reports whether an action requires the document to have a line. An imported invoice may have only a total.
+export const needsLines = (entity: string, action: Action): boolean =>
+  action === "credit"
+    ? entity !== "invoice"
+    : !["pay", "refund", "moveCredit", "markDelivered", "void", "cancel", "print"].includes(action);
+
 // paymentState returns how much of an order is paid. It is paid in full only once it is invoiced in full.
 function paymentState(invoices: Item[], invoiced: Step["state"]): Step["state"] {
   const issued = invoices.filter((i) => i.status !== "void" && i.payment_status !== "credited");

@@ -1,0 +1,17 @@
+import type { Page } from "playwright-core";
+import { expect } from "vitest";
+import { test } from "./sharedSession";
+
+const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+const territory = "sydney";
+
+test("an invoice with only a total is credited", async ({ page, create }) => {
+  const account = await create("account", { name: "Ledger Lofts", territory });
+  const invoice = await create("invoice", { account, invoice_date: "2025-12-01", status: "issued", total: "70 EUR" });
+  await page.goto(`/app/invoice/${invoice}`);
+  await button(page, "Create credit note…").click();
+  expect(await page.getByRole("dialog").getByText("Total:").textContent()).toContain("70.00");
+  await button(page, "Issue credit note").click();
+  await page.waitForURL("**/app/credit_note/*");
+  await page.getByLabel("Totals").getByText("70.00").first().waitFor();
+});
