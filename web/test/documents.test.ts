@@ -15,3 +15,14 @@ test("an invoice with only a total is credited", async ({ page, create }) => {
   await page.waitForURL("**/app/credit_note/*");
   await page.getByLabel("Totals").getByText("70.00").first().waitFor();
 });
+
+test("a code followed by Enter chooses the product with exactly that code", async ({ page, create }) => {
+  await create("product", { code: "CLEAT-M8", name: "Plain fitting" });
+  await create("product", { code: "CLEAT-M8-ZN", name: "Cleat M8, zinc" });
+  await page.goto("/app/quote/new");
+  await button(page, "Add line").click();
+  const cell = page.getByLabel("Product, line 1").first();
+  await cell.fill("CLEAT-M8");
+  await page.keyboard.press("Enter");
+  await expect.poll(() => cell.inputValue()).toBe("Plain fitting");
+});

@@ -51,13 +51,18 @@ export function ProductCell({ label, text, cell, error, onText, onChoose, onCode
   const entity = useEntity("product");
   const details = entity ? fieldsNamed(entity, ["code", "unit_price"]) : [];
   const edited = useRef(false); // since the last choice
-  const matchCode = async () => {
-    if (!edited.current || text.trim() === "") return;
-    edited.current = false;
-    const codes = JSON.stringify([text.trim(), text.trim().toUpperCase()]);
+  const findByCode = async (code: string): Promise<Product | undefined> => {
+    if (code === "") return undefined;
+    const codes = JSON.stringify([code, code.toUpperCase()]);
     const page = await fetchPage("product", { filter: `code in ${codes}` }).catch(() => undefined);
-    const item = page?.items.find((p) => p.code === text.trim()) ?? page?.items[0];
-    if (item && entity) onCode({ id: item.id, title: titleOf(entity, item) }, text);
+    const item = page?.items.find((p) => p.code === code) ?? page?.items[0];
+    return item && entity ? { id: item.id, title: titleOf(entity, item) } : undefined;
+  };
+  const matchCode = async () => {
+    if (!edited.current) return;
+    edited.current = false;
+    const product = await findByCode(text.trim());
+    if (product) onCode(product, text);
   };
   const choose = (product: Product) => {
     edited.current = false;
@@ -100,8 +105,10 @@ export function ProductCell({ label, text, cell, error, onText, onChoose, onCode
             )
               return;
             e.preventDefault(); // a code followed by Enter selects the product without waiting for the list
-            const [first] = await findProducts(e.currentTarget.value.trim() || "-").catch(() => []);
-            if (first) choose(first);
+            const typed = e.currentTarget.value.trim();
+            const [byCode, found] = await Promise.all([findByCode(typed), findProducts(typed || "-").catch(() => [])]);
+            const product = byCode ?? found[0]; // the search can rank a longer code or a name above the exact code
+            if (product) choose(product);
             else combobox.closeDropdown();
           }}
         />
