@@ -99,7 +99,7 @@ export function Sheet({ ref, lineEntity, currency, sheet, preview, errors }: Pro
       fields: "code,name",
       limit: 500,
     }).catch(() => ({ items: [] as Item[] }));
-    const values = rows.slice(0, 300).map(({ name = "", rest: _, ...cells }): Record<string, InputValue> => {
+    const values = rows.slice(0, 300).map(({ name = "", ...cells }): Record<string, InputValue> => {
       const product = products.items.find((p) => p.code === name) ?? products.items.find((p) => p.name === name);
       return {
         ...cells,

@@ -14,6 +14,15 @@ test("parses pasted spreadsheet rows and skips the header", () => {
   expect(parsePastedRows("Staplers")).toBeUndefined();
 });
 
+test("a pasted number stays in its column", () => {
+  expect(parsePastedRows("A\tRed\t3\t5.00\nB\t\t4\t6.00\nC\tBMW 507\t1,200\t1,050")).toEqual([
+    { name: "A", description: "Red", quantity: "3", unit_price: "5.00" },
+    { name: "B", quantity: "4", unit_price: "6.00" },
+    { name: "C", description: "BMW 507", quantity: "1,200", unit_price: "1,050" },
+  ]);
+  expect(parsePastedRows("A\t3\t5.00\nB\t\t6.00")?.[1]).toEqual({ name: "B", unit_price: "6.00" });
+});
+
 test("lines keep their order, and only changes are sent", () => {
   const item = (id: string, line_number: number) => ({ id, entity: "order_line", etag: "t", line_number });
   const items = [item("a", 1), item("b", 2)];

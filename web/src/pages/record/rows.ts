@@ -162,23 +162,33 @@ export function opsOf(
   return { ops, rowKeys };
 }
 
-// parsePastedRows parses rows copied from a spreadsheet. The first cell of a row names the product. If the
-// second cell is not a number, it is the description. The numbers are quantity, price, discount and tax
-// rate, in that order. It returns undefined if the text is a single cell.
+const withoutUnit = (cell: string) => cell.replace(/[%\p{Sc}]|\b[A-Z]{3}\b/gu, "").trim();
+
+// isQuantity also accepts a number that parseNumber finds ambiguous, such as 1,200.
+const isQuantity = (cell: string) => /^[+-]?[.,]?\d[\d\s.,']*([A-Z]{3})?$/.test(cell);
+
+// parsePastedRows parses rows copied from a spreadsheet. The first cell of a row names the product. Any text
+// before the first number is the description. The numbers are quantity, price, discount and tax rate, in that
+// order. An invalid number stays in its column for the user to correct. It returns undefined if the text is a
+// single cell.
 export function parsePastedRows(text: string): Record<string, string>[] | undefined {
   const rows = text.replace(/\r\n?/g, "\n").replace(/\n+$/, "").split("\n");
   if (rows.length === 1 && !text.includes("\t")) return undefined;
-  const parsedRows = rows.map((row) => {
-    const [name = "", ...cells] = row.split("\t").map((cell) => cell.trim());
-    const amounts = cells.map((cell) => cell.replace(/[%\p{Sc}]|\b[A-Z]{3}\b/gu, "").trim());
+  const table = rows.map((row) => row.split("\t").map((cell) => cell.trim()));
+  const isTextColumn = (i: number) => table.some(([, ...cells]) => cells[i] && i < cells.findIndex(isQuantity));
+  const parsedRows = table.map(([name = "", ...cells]) => {
     const out: Record<string, string> = { name };
     let index = 0;
     cells.forEach((cell, i) => {
+      if (index === 0 && (cell ? !isQuantity(cell) : isTextColumn(i))) {
+        if (cell) out.description = cell;
+        return;
+      }
+      const field = numericFields[index++];
+      if (!field || !/\d/.test(cell)) return;
+      out[field] = withoutUnit(cell);
       const currency = /\b[A-Z]{3}\b/.exec(cell.replace("€", " EUR ").replace("£", " GBP "))?.[0];
-      if (currency && numericFields[index] === "unit_price") out.priced_in = currency;
-      if (parseNumber(amounts[i] ?? "") !== undefined) out[numericFields[index++] ?? "rest"] = amounts[i] ?? "";
-      else if (cell && index === 0) out.description = cell;
-      else index++;
+      if (currency && field === "unit_price") out.priced_in = currency;
     });
     return out;
   });
