@@ -26,3 +26,16 @@ test("a code followed by Enter chooses the product with exactly that code", asyn
   await page.keyboard.press("Enter");
   await expect.poll(() => cell.inputValue()).toBe("Plain fitting");
 });
+
+test("pasted rows find their products even if the names exceed one filter", async ({ page, create }) => {
+  await create("product", { code: "THIMBLE-4", name: "Wire thimble" });
+  await page.goto("/app/quote/new");
+  await button(page, "Add line").click();
+  const rows = Array.from({ length: 45 }, (_, i) => `${"x".repeat(100)}${i}\t1`);
+  await page.getByLabel("Product, line 1").first().evaluate((cell, text) => {
+    const clipboardData = new DataTransfer();
+    clipboardData.setData("text/plain", text);
+    cell.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true }));
+  }, [...rows, "THIMBLE-4\t2"].join("\n"));
+  await expect.poll(() => page.getByLabel("Product, line 46").first().inputValue()).toBe("Wire thimble");
+});

@@ -7,6 +7,7 @@ import { etagOf } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
 import { Icon, type IconName } from "../../ui/Icon";
 import { type InputValue, isEmpty, toInputValue } from "../../ui/inputValue";
+import { notifySaveError } from "../../ui/notifySaveError";
 import { Value } from "../../ui/Value";
 import css from "./lines.module.css";
 import { type Product, ProductCell } from "./ProductCell";
@@ -64,6 +65,22 @@ export function addLine(sheet: Rows, lineEntity: Entity) {
   focusCell(key, "product");
 }
 
+const maxPastedRows = 300;
+const namesPerRequest = 20; // a filter has at most 8 KiB
+
+// fetchProducts returns the products that have one of the names as their code or name.
+async function fetchProducts(names: string[]): Promise<Item[]> {
+  const left = names.filter(Boolean);
+  const found: Item[] = [];
+  while (left.length > 0) {
+    const batch = left.splice(0, namesPerRequest);
+    const codes = [...new Set([...batch, ...batch.map((name) => name.toUpperCase())])];
+    const filter = `code in ${JSON.stringify(codes)} || name in ${JSON.stringify(batch)}`;
+    found.push(...(await fetchPage("product", { filter, fields: "code,name", limit: 500 })).items);
+  }
+  return found;
+}
+
 // Sheet renders the editable rows of a document's lines, with keyboard navigation.
 export function Sheet({ ref, lineEntity, currency, sheet, preview, errors }: Props) {
   const fields = columnsOf(lineEntity);
@@ -93,14 +110,13 @@ export function Sheet({ ref, lineEntity, currency, sheet, preview, errors }: Pro
     const rows = parsePastedRows(event.clipboardData.getData("text/plain"));
     if (!rows) return;
     event.preventDefault();
-    const namesJson = JSON.stringify(rows.slice(0, 300).map((r) => r.name));
-    const products = await fetchPage("product", {
-      filter: `code in ${namesJson} || name in ${namesJson}`,
-      fields: "code,name",
-      limit: 500,
-    }).catch(() => ({ items: [] as Item[] }));
-    const values = rows.slice(0, 300).map(({ name = "", ...cells }): Record<string, InputValue> => {
-      const product = products.items.find((p) => p.code === name) ?? products.items.find((p) => p.name === name);
+    if (rows.length > maxPastedRows)
+      return notifySaveError(new Error(i18n.t("Paste at most {n} rows at a time.", { n: maxPastedRows })));
+    const products = await fetchProducts(rows.map((r) => r.name ?? "")).catch(notifySaveError);
+    if (!products) return;
+    const values = rows.map(({ name = "", ...cells }): Record<string, InputValue> => {
+      const withCode = (code: string) => products.find((p) => p.code === code);
+      const product = withCode(name) ?? products.find((p) => p.name === name) ?? withCode(name.toUpperCase());
       return {
         ...cells,
         description: cells.description ?? String(product?.name ?? name),
