@@ -25,7 +25,7 @@ func ConvertDocument(from, to string) func(context.Context, *app.Call, ConvertDo
 		if in.Body.Shipped && to != "invoice" {
 			return out, &crm.Error{Code: crm.CodeUnknownField, Item: "shipped", Message: "only an invoice can be limited to the shipped quantities"}
 		}
-		conv := sales.DocumentConversion{Target: to, ShippedOnly: in.Body.Shipped, Requester: fmt.Sprintf("%s at %d", c.Actor, c.App.Env().Self)}
+		conv := sales.DocumentConversion{Target: to, ShippedOnly: in.Body.Shipped, Requester: requester(c)}
 		return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) (err error) {
 			if conv.From == nil { // load the source only for the first of the edits
 				if err := loadSource(rd, &conv, from, in); err != nil {
@@ -51,6 +51,17 @@ func ConvertDocument(from, to string) func(context.Context, *app.Call, ConvertDo
 			return ed.SetOps(rd, conv.Verb(), next.Ops)
 		})
 	}
+}
+
+// requester identifies the requests of which an identical one is a retry. The web app keeps its idempotency key when
+// the user tries again, so a new key there means another document, such as the second half of a backorder. A command
+// that is run again has a new key too, so its key does not count.
+func requester(c *app.Call) string {
+	who := fmt.Sprintf("%s at %d", c.Actor, c.App.Env().Self)
+	if key := c.RequestKey(); key != nil && c.Session != "" {
+		return fmt.Sprintf("%s with %x", who, key.ID[:])
+	}
+	return who
 }
 
 // loadSource reads the caller's date and the source document, and parses the request into conv.

@@ -39,3 +39,17 @@ test("pasted rows find their products even if the names exceed one filter", asyn
   }, [...rows, "THIMBLE-4\t2"].join("\n"));
   await expect.poll(() => page.getByLabel("Product, line 46").first().inputValue()).toBe("Wire thimble");
 });
+
+test("an order is shipped in two equal parts on one day", async ({ page, create }) => {
+  const account = await create("account", { name: "Half and Half", territory });
+  const order = await create("order", { account, order_date: "2025-12-01", status: "confirmed" });
+  await create("order_line", { order, description: "Fenders", quantity: "20", unit_price: "5 EUR" });
+  await page.goto(`/app/order/${order}`);
+  for (const _ of [1, 2]) {
+    await button(page, "Create shipment…").click();
+    await page.getByLabel("Quantity: Fenders").fill("10");
+    await button(page, "Create shipment").click();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+  }
+  await expect.poll(() => button(page, "Create shipment…").count()).toBe(0);
+});
