@@ -90,6 +90,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
   const seesInvoices = useEntity("invoice") !== undefined && document.name === "order";
   const invoices = useChildren("invoice", "order", item.id, seesInvoices && Boolean(item.invoice_status)).data;
   const canCreate = useCanCreate();
+  const orders = useChildren("order", "quote", item.id, item.status === "closed_accepted" && canCreate("order")).data;
   const credits = useCreditedLines(document.name, item);
   const credited = linesLoaded ? credits.data?.items : undefined;
   const toCredit = credited && uncredited(lines, credited);
@@ -97,7 +98,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
   const { steps, actions: possibleActions } = stepsOf(
     document.name,
     item,
-    seesInvoices ? (invoices ?? []) : undefined,
+    seesInvoices ? (invoices ?? []) : orders,
     returnCredit,
   );
   const actions = possibleActions.filter((action) =>

@@ -53,3 +53,8 @@ test("an invoice without lines can be settled, but not issued", () => {
   expect(blocked({ status: "issued", payment_status: "settled", balance: { amount: "-5" } })).toEqual([]);
   expect(blocked({ status: "draft" })).toEqual(["issue"]);
 });
+
+test("a quote that was marked as accepted can be ordered once", () => {
+  const actions = (orders?: object[]) => stepsOf("quote", record({ status: "closed_accepted" }), orders?.map(record)).actions;
+  expect([actions([]), actions([{}]), actions()]).toEqual([["order", "print"], ["print"], ["print"]]);
+});

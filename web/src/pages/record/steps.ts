@@ -41,13 +41,13 @@ function paymentState(invoices: Item[], invoiced: Step["state"]): Step["state"] 
     : "partly";
 }
 
-// stepsOf returns a document's steps and its available actions, the most likely action first. invoices are
-// those of an order, or undefined if the user cannot see invoices. returnCredit says how much of a return is credited,
-// if that is known.
+// stepsOf returns a document's steps and its available actions, the most likely action first. successors are the
+// orders of a quote or the invoices of an order, or undefined if they are unknown. returnCredit says how much of a return
+// is credited, if that is known.
 export function stepsOf(
   entity: string,
   item: Item,
-  invoices?: Item[],
+  successors?: Item[],
   returnCredit?: Step["state"],
 ): { steps: Step[]; actions: Action[] } {
   const status = String(item.status ?? "");
@@ -61,13 +61,14 @@ export function stepsOf(
   switch (entity) {
     case "quote": {
       const closed = status.startsWith("closed");
+      const awaitsOrder = status === "closed_accepted" && successors?.length === 0; // the user set the status
       return {
         steps: [
           draftStep,
           step(i18n.t("Sent"), status !== "draft"),
           step(i18n.t("Accepted"), status === "closed_accepted"),
         ],
-        actions: closed ? ["print"] : status === "draft" ? ["order", "send", "print"] : ["order", "print"],
+        actions: closed && !awaitsOrder ? ["print"] : status === "draft" ? ["order", "send", "print"] : ["order", "print"],
       };
     }
     case "order": {
@@ -93,7 +94,7 @@ export function stepsOf(
             shippedState === "open" && ["shipped", "delivered", "invoiced"].includes(status) ? "done" : shippedState,
           ),
           step(i18n.t("Invoiced"), invoicedState),
-          ...(invoices ? [step(i18n.t("Paid"), paymentState(invoices, invoicedState))] : []),
+          ...(successors ? [step(i18n.t("Paid"), paymentState(successors, invoicedState))] : []),
         ],
         actions,
       };
