@@ -184,6 +184,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 			if entered, err = derive.AtRiskOfReplacement(unscoped, req.Ops); err != nil {
 				return err
 			}
+			if err := addNewAccountTerms(rd, req.Ops); err != nil {
+				return err
+			}
 		}
 		if a.cfg.Hook != nil {
 			if err := a.cfg.Hook(ctx, c, rd, &req); err != nil {

@@ -24,6 +24,20 @@ func addInheritedValues(rd, unscoped *store.Reader, ops []crm.Op) error {
 	return nil
 }
 
+// addNewAccountTerms completes each op that moves a quote or an order to another account; see [derive.NewAccountTerms].
+func addNewAccountTerms(rd *store.Reader, ops []crm.Op) error {
+	for i := range ops {
+		inputs, err := derive.NewAccountTerms(rd, &ops[i])
+		if err != nil {
+			return err
+		}
+		for _, in := range inputs {
+			setIfPermitted(rd, &ops[i], in)
+		}
+	}
+	return nil
+}
+
 // addLineTaxes completes the tax of the lines and the freight in req; see [derive.LineTax] and [derive.FreightTax].
 // Imported records keep the tax that they had.
 func addLineTaxes(rd, unscoped *store.Reader, req crm.Request) error {

@@ -87,3 +87,33 @@ func Inherited(v crm.View, ops []crm.Op, i int) (crm.Input, error) {
 	}
 	return inherited(e, v.Schema(), ops[i].Draft(), recordsAfter(v, ops[:i]))
 }
+
+// accountTerms are the fields that a new quote or order copies from its account.
+var accountTerms = []string{field.BillingAddress, field.ShippingAddress, field.PaymentTerms, field.PriceBook}
+
+// NewAccountTerms returns the values that a quote or an order takes from the account to which op moves it: the
+// addresses, payment terms and price book in which it equals its previous account, and that op does not set. An order
+// that is partly shipped or invoiced keeps its values. Errors come from v.
+func NewAccountTerms(v crm.View, op *crm.Op) ([]crm.Input, error) {
+	e := entity{v.Schema().EntityByID(op.Entity)}
+	if op.Kind != crm.OpPatch || e.name() != "quote" && e.name() != "order" || e.InputValue(op.Cells, field.Account).IsNull() {
+		return nil, nil
+	}
+	links := &linkReader{schema: v.Schema(), load: v.Record}
+	doc := links.record(e.Entity, op.Record)
+	from, to := links.follow(doc, field.Account), links.follow(e.Row(op.Draft()), field.Account)
+	if !from.Exists() || !to.Exists() || doc.Has(field.ShipmentStatus) || doc.Has(field.InvoiceStatus) {
+		return nil, links.err
+	}
+	var out []crm.Input
+	for _, name := range accountTerms {
+		f, old, value := e.Field(name), doc.Value(name), to.Value(name)
+		if f == nil || f.Retired || op.Draft().Cell(f.ID) != nil || !old.Equal(from.Value(name)) || old.Equal(value) {
+			continue
+		}
+		if value.IsNull() && !f.Required || !value.IsNull() && f.Check(value) == nil {
+			out = append(out, crm.Input{Field: f.ID, Value: value})
+		}
+	}
+	return out, links.err
+}

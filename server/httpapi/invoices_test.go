@@ -171,6 +171,25 @@ func TestInvoice_TaxSummaryIncludesFreight(t *testing.T) {
 	wantTexts(t, printed(), "No tax on £10.00", "0% tax on £100.00")
 }
 
+func TestOrder_TakesTheTermsOfItsNewAccount(t *testing.T) {
+	t.Parallel()
+	m := newRBACServer(t)
+	m.create(t, "system", "price_book", `{"name":"Dealers"}`)
+	const copied = `"price_book":"Dealers","payment_terms":"Net 60","billing_address":{"city":"Leeds"}`
+	wrong := m.create(t, "system", "account", `{"name":"Wrong","territory":"lis",%s}`, copied)
+	right := m.create(t, "system", "account",
+		`{"name":"Right","territory":"lis","payment_terms":"Net 14","billing_address":{"city":"York"},"shipping_address":{"city":"Hull"}}`)
+	path := "/api/v1/order/" + m.create(t, "system", "order",
+		`{"account":%q,"order_date":"2026-03-05","shipping_address":{"city":"Bath"},%s}`, wrong, copied)
+	m.do(t, "system", "PATCH", path, `{"account":"`+right+`"}`, 200)
+	got := m.do(t, "system", "GET", path, "", 200)
+	for text, want := range map[string]bool{"York": true, "Net 14": true, "Bath": true, "Leeds": false, "Dealers": false} {
+		if strings.Contains(got, text) != want {
+			t.Errorf("the order contains %q: got %v, want %v: %s", text, !want, want, got)
+		}
+	}
+}
+
 func TestInvoice_LineTax(t *testing.T) {
 	m, _, account, _ := newDocumentServer(t)
 	m.create(t, "system", "tax_rate", `{"name":"Reduced","rate":"5.5","is_default":true}`)
