@@ -32,11 +32,17 @@ test("pasted rows find their products even if the names exceed one filter", asyn
   await page.goto("/app/quote/new");
   await button(page, "Add line").click();
   const rows = Array.from({ length: 45 }, (_, i) => `${"x".repeat(100)}${i}\t1`);
-  await page.getByLabel("Product, line 1").first().evaluate((cell, text) => {
-    const clipboardData = new DataTransfer();
-    clipboardData.setData("text/plain", text);
-    cell.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true }));
-  }, [...rows, "THIMBLE-4\t2"].join("\n"));
+  await page
+    .getByLabel("Product, line 1")
+    .first()
+    .evaluate(
+      (cell, text) => {
+        const clipboardData = new DataTransfer();
+        clipboardData.setData("text/plain", text);
+        cell.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true }));
+      },
+      [...rows, "THIMBLE-4\t2"].join("\n"),
+    );
   await expect.poll(() => page.getByLabel("Product, line 46").first().inputValue()).toBe("Wire thimble");
 });
 

@@ -172,9 +172,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
               </Button>
             ),
           )}
-          {linesLoaded && actions.some(lacksLines) && (
-            <Text size="sm">{i18n.t("Add at least one line first.")}</Text>
-          )}
+          {linesLoaded && actions.some(lacksLines) && <Text size="sm">{i18n.t("Add at least one line first.")}</Text>}
         </Group>
       </div>
       {lacksPrice && !busy && actions.some((action) => ["order", "confirm", "invoice", "issue"].includes(action)) && (

@@ -55,6 +55,7 @@ test("an invoice without lines can be settled, but not issued", () => {
 });
 
 test("a quote that was marked as accepted can be ordered once", () => {
-  const actions = (orders?: object[]) => stepsOf("quote", record({ status: "closed_accepted" }), orders?.map(record)).actions;
+  const actions = (orders?: object[]) =>
+    stepsOf("quote", record({ status: "closed_accepted" }), orders?.map(record)).actions;
   expect([actions([]), actions([{}]), actions()]).toEqual([["order", "print"], ["print"], ["print"]]);
 });

@@ -68,7 +68,8 @@ export function stepsOf(
           step(i18n.t("Sent"), status !== "draft"),
           step(i18n.t("Accepted"), status === "closed_accepted"),
         ],
-        actions: closed && !awaitsOrder ? ["print"] : status === "draft" ? ["order", "send", "print"] : ["order", "print"],
+        actions:
+          closed && !awaitsOrder ? ["print"] : status === "draft" ? ["order", "send", "print"] : ["order", "print"],
       };
     }
     case "order": {
