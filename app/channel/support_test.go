@@ -558,3 +558,24 @@ func TestSupport_EmailToTwoMailboxesIsAcknowledgedOnce(t *testing.T) {
 	}
 	e.WantCount(t, "activity", `direction == "out"`, 1)
 }
+
+func TestSupport_UnmergeTakesTheFilesBack(t *testing.T) {
+	n := servertest.NewStandalone(t)
+	kept, merged := n.Create(t, "contact", api.Fields{"last_name": "Roy"}), n.Create(t, "contact", api.Fields{"last_name": "Lima"})
+	info := client.FileInfo{Name: "passport.txt", Size: 4, ModifiedAt: time.Now()}
+	_, err := n.Client.Files().Attach(t.Context(), "contact", merged, info, strings.NewReader("Lima"))
+	must(t, err)
+	wantFiles := func(contact string, want int) {
+		t.Helper()
+		if files, err := n.Client.Files().List(t.Context(), "contact", contact); len(files) != want || err != nil {
+			t.Errorf("got %d files, %v, want %d", len(files), err, want)
+		}
+	}
+	_, err = n.Client.Duplicates().Merge(t.Context(), "contact", merged, kept, nil, servertest.WaitCommitted)
+	must(t, err)
+	wantFiles(kept, 1)
+	_, err = n.Client.Records().Restore(t.Context(), "contact", merged, servertest.WaitCommitted)
+	must(t, err)
+	wantFiles(kept, 0)
+	wantFiles(merged, 1)
+}

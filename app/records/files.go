@@ -75,7 +75,8 @@ func filesOf(rd *app.Reader, record crm.RecordRef) (out []file, err error) {
 				return nil, err
 			}
 			id, parseErr := crm.ParseRecordID(m.Value(crm.MergeRecord).Str())
-			if merged := (crm.RecordRef{Entity: record.Entity, ID: id}); parseErr == nil && !slices.Contains(refs, merged) {
+			merged := crm.RecordRef{Entity: record.Entity, ID: id}
+			if parseErr == nil && m.MergeUndoneRev() == 0 && !slices.Contains(refs, merged) {
 				refs = append(refs, merged)
 			}
 		}
