@@ -77,8 +77,10 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.E
 		return out, nil
 	}
 	out.Title = e.TitleOf(i.Record)
-	history, err := d.view.History(i.Record)
-	for age, state := range append([]*crm.Record{i.Record}, history...) {
+	history, historyErr := d.view.History(i.Record)
+	merged, err := d.view.mergedInto(i.Record)
+	err = cmp.Or(historyErr, err)
+	for age, state := range slices.Concat([]*crm.Record{i.Record}, history, merged) {
 		for _, f := range e.Fields {
 			text, err := d.display(e.Row(state), f, caller)
 			if err != nil {

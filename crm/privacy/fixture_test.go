@@ -236,3 +236,30 @@ func (tm *testMaster) entitiesContaining(text string) (out []string) {
 	})
 	return out
 }
+
+// merge merges one record into another, both given as in "contact/anna".
+func (tm *testMaster) merge(name, into string) {
+	tm.Helper()
+	var op crm.Op
+	tm.read(name, func(_ privacy.Records, e *crm.Entity, r *crm.Record) {
+		op = crm.MergeOp(e.ID, r.ID, idOf(into), r.VersionAt(1))
+	})
+	tm.commit(crm.Request{Actor: tm.actor, Intent: "merge", Ops: []crm.Op{op}})
+}
+
+// wantExported checks that the export of the person who matches text has the values.
+func (tm *testMaster) wantExported(text string, values ...string) {
+	tm.Helper()
+	person := tm.identify(text)
+	tm.view(func(v privacy.Records) {
+		data, err := person.Search(v, privacy.SearchOptions{})
+		tm.must(err)
+		export, err := data.Export(v.View.(*store.Reader))
+		tm.must(err)
+		for _, value := range values {
+			if got := fmt.Sprint(export.Records); !strings.Contains(got, value) {
+				tm.Errorf("the export lacks %q: %s", value, got)
+			}
+		}
+	})
+}

@@ -292,3 +292,15 @@ func TestErase_FindsAForwardWhoseOriginalWasNeverStored(t *testing.T) {
 		"activity/long.body":     forward("(erased)", "(erased)", unbounded),
 	})
 }
+
+func TestErase_FindsWhatAMergedCaseHad(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("case/1 subject=First contact=ann description=Leak", "case/2 subject=Second contact=ann description=Wheelchair",
+		"file/scan entity=case name=Prescription size=1 record="+idOf("case/2").String())
+	tm.merge("case/2", "case/1")
+	tm.wantExported("ann@acme.example", "Prescription", "Wheelchair")
+	tm.erase("ann@acme.example")
+	if got := slices.Concat(tm.entitiesContaining("Prescription"), tm.entitiesContaining("Wheelchair")); len(got) > 0 {
+		t.Errorf("the merged case remains in %v", got)
+	}
+}

@@ -118,6 +118,13 @@ func (s *search) offer(r crm.Row, reason disclosure.Reason, evidence mention.Mat
 
 func (s *search) examine(r crm.Row) error {
 	if target := s.view.attachedTo(r); !r.Entity.System && !target.ID.IsZero() {
+		survivor, err := crm.Survivor(s.view.Record, target.Entity, target.ID) // a merge does not attach files again
+		if err != nil {
+			return err
+		}
+		if survivor != nil {
+			target = survivor.Ref()
+		}
 		s.attached[target] = append(s.attached[target], r.Record.Ref())
 	}
 	if until := s.opts.Until; !until.IsZero() && r.Record.Value(crm.FieldCreatedAt).Time().After(until) {
@@ -153,7 +160,10 @@ func (s *search) examine(r crm.Row) error {
 			s.add(r, disclosure.Related)
 		}
 	case "file":
-		if result := s.opts.Files[r.Record.ID]; result.Match != nil && !r.Record.Erased() {
+		isUploader := func(own *crm.Record) bool { return r.Text(field.CreatedBy) == crm.CustomerPrefix+own.ID.String() }
+		if slices.ContainsFunc(s.person.Records, isUploader) { // the case may have passed to a colleague
+			s.add(r, disclosure.Related)
+		} else if result := s.opts.Files[r.Record.ID]; result.Match != nil && !r.Record.Erased() {
 			s.offer(r, disclosure.InFile, *result.Match)
 		}
 	}
