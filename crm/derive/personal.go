@@ -20,10 +20,11 @@ func PersonName(person crm.Row) string {
 // IsPersonalAccount reports whether a contact's account has the contact's name, or had it earlier. The caller must
 // check that the account has no other contact.
 func IsPersonalAccount(account, contact crm.Row) bool {
-	return contact.Text(field.PersonalAccount) == account.Record.ID.String() || isNamedAfter(account, contact)
+	return contact.Text(field.PersonalAccount) == account.Record.ID.String() || IsNamedAfter(account, contact)
 }
 
-func isNamedAfter(account, contact crm.Row) bool {
+// IsNamedAfter reports whether an account has a contact's name.
+func IsNamedAfter(account, contact crm.Row) bool {
 	name := dedupe.NormalizePersonName(PersonName(contact))
 	return name != "" && name == dedupe.NormalizePersonName(account.Text(field.Name))
 }
@@ -52,7 +53,7 @@ func updatePersonalAccounts(d *decide.Draft) error {
 			continue
 		}
 		account, stayed := entityOf(d, r).Row(r), !isChanged(field.Account)
-		if !IsPersonalAccount(account, contact) && !(stayed && isNamedAfter(account, before)) {
+		if !IsPersonalAccount(account, contact) && !(stayed && IsNamedAfter(account, before)) {
 			continue
 		}
 		d.Set(now, marker.ID, crm.TextValue(r.ID.String()))
@@ -77,7 +78,7 @@ func followContact(d *decide.Draft, account, before, contact crm.Row) error {
 			d.Enter(account.Record, f.ID, v)
 		}
 	}
-	if name := PersonName(contact); name != "" && name != PersonName(before) && isNamedAfter(account, before) {
+	if name := PersonName(contact); name != "" && name != PersonName(before) && IsNamedAfter(account, before) {
 		set(field.Name, crm.TextValue(name))
 	}
 	old, address := before.Value(field.MailingAddress), contact.Value(field.MailingAddress)

@@ -304,3 +304,18 @@ func TestErase_FindsWhatAMergedCaseHad(t *testing.T) {
 		t.Errorf("the merged case remains in %v", got)
 	}
 }
+
+func TestErase_FindsThePersonalAccountsThatSheHasLeft(t *testing.T) {
+	tm := newTestMaster(t)
+	tm.create("account/own name=Ann~Torvik description=Wheelchair", "account/twin name=Annie~Torvik description=Wheelchair",
+		"account/family name=Torviks description=Shared", "contact/bo first_name=Bo last_name=Torvik account=family",
+		"contact/ann first_name=Ann last_name=Torvik email=ann@home.example account=own",
+		"contact/twin first_name=Annie last_name=Torvik account=twin")
+	tm.merge("contact/twin", "contact/ann")
+	tm.create("contact/ann account=family")
+	tm.erase("ann@home.example")
+	tm.want(map[string]string{"account/family.description": "Shared"})
+	if got := tm.entitiesContaining("Wheelchair"); got != nil {
+		t.Errorf("her accounts remain in %v", got)
+	}
+}

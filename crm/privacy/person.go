@@ -66,7 +66,7 @@ func (v Records) forEachPerson(fn func(*crm.Entity, *crm.Record)) error {
 
 // A Person is a data subject.
 type Person struct {
-	Records            []*crm.Record // their contacts and leads, the records merged into those, and their personal account
+	Records            []*crm.Record // their contacts and leads, the records merged into those, and their personal accounts
 	PossibleDuplicates []*crm.Record // similar contacts and leads, which count as other people
 	Matcher            *mention.Matcher
 }
@@ -82,7 +82,7 @@ func Identify(v Records, records ...*crm.Record) (*Person, error) {
 		return nil, &crm.Error{Code: crm.CodeNotFound, Op: "find a person",
 			Message: "no matching person; try an email address, a phone number or another spelling of the name"}
 	}
-	for _, step := range []func(Records) error{p.addDuplicates, p.addPersonalAccounts, p.addMerged} {
+	for _, step := range []func(Records) error{p.addDuplicates, p.addMerged, p.addPersonalAccounts, p.addMerged} {
 		if err := step(v); err != nil {
 			return nil, err
 		}
@@ -211,27 +211,50 @@ func comparePeople(v Records, a, b crm.Row) (same, similar bool, err error) {
 
 // addPersonalAccounts adds the accounts that have or had the person's name, and no other contact.
 func (p *Person) addPersonalAccounts(v Records) error {
+	contacts := v.Schema().Entity("contact")
 	for _, r := range p.Records {
-		contact := v.Schema().Row(r)
-		account, err := v.load(v.link(contact, field.Account))
+		accounts, err := personalAccountsOf(v, v.Schema().Row(r))
 		if err != nil {
 			return err
 		}
-		if account.Record == nil || !derive.IsPersonalAccount(account, contact) {
-			continue
-		}
-		isOnlyContact := true
-		for other, err := range v.linking(contact.Entity, contact.Entity.Field(field.Account), account.Record.ID) {
-			if err != nil {
-				return err
+		for _, account := range accounts {
+			isOnlyContact := true
+			for other, err := range v.linking(contacts, contacts.Field(field.Account), account.ID) {
+				if err != nil {
+					return err
+				}
+				isOnlyContact = isOnlyContact && p.has(other.Ref())
 			}
-			isOnlyContact = isOnlyContact && p.has(other.Ref())
-		}
-		if isOnlyContact {
-			p.add(account.Record)
+			if isOnlyContact {
+				p.add(account)
+			}
 		}
 	}
 	return nil
+}
+
+// personalAccountsOf returns the personal accounts of a contact and of those merged into it. An account that the contact
+// has left counts only if it still has their name.
+func personalAccountsOf(v Records, contact crm.Row) (accounts []*crm.Record, _ error) {
+	merged, mergedErr := v.mergedInto(contact.Record)
+	history, historyErr := v.History(contact.Record)
+	if err := cmp.Or(mergedErr, historyErr); err != nil {
+		return nil, err
+	}
+	for i, state := range slices.Concat([]*crm.Record{contact.Record}, merged, history) {
+		row := contact.Entity.Row(state)
+		account, err := v.load(v.link(row, field.Account))
+		if err != nil {
+			return nil, err
+		}
+		if account.Record == nil || account.Record.Merged() {
+			continue
+		}
+		if isEarlier := i > len(merged); derive.IsNamedAfter(account, contact) || !isEarlier && derive.IsPersonalAccount(account, row) {
+			accounts = append(accounts, account.Record)
+		}
+	}
+	return accounts, nil
 }
 
 // addMerged adds the tombstones of the records that were merged into the person's.
