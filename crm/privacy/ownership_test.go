@@ -319,3 +319,12 @@ func TestErase_FindsThePersonalAccountsThatSheHasLeft(t *testing.T) {
 		t.Errorf("her accounts remain in %v", got)
 	}
 }
+
+func TestErase_FindsTheNotesOnAPrivateDeal(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("opportunity/hers name=Stairlift contact=ann", "activity/hers"+at+"opportunity=hers subject=Wheelchair",
+		"opportunity/acme name=Roof account=acme contact=ann", "activity/acme"+at+"opportunity=acme subject=Tiles")
+	tm.wantExported("ann@acme.example", "Wheelchair")
+	tm.erase("ann@acme.example")
+	tm.want(map[string]string{"activity/hers.subject": "", "activity/acme.subject": "Tiles"})
+}

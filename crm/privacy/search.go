@@ -262,7 +262,7 @@ func (s *search) addDependents(parent *Item) error {
 	}
 	for _, e := range s.view.Schema().Entities {
 		for _, f := range e.Fields {
-			isPart := f.Name == e.Parent && (e.Owned || hasAmounts(e)) || e.Name == "payment"
+			isPart := f.Name == e.Parent && (e.Owned || hasAmounts(e)) || e.Name == "payment" || e.Name == "activity" && parent.isCustomer
 			if f.Kind != crm.Link || f.Target != parent.Entity.Name || e.System || isParty(e) || parent.Relation == disclosure.Document && !isPart {
 				continue
 			}
@@ -284,7 +284,7 @@ func (s *search) addLinked(r crm.Row, f *crm.Field, target *Item) error {
 	isCustom := r.Entity.ID >= crm.FirstCustomEntity
 	switch account := s.view.link(r, field.Account); {
 	case !isCustom && f.Name != f.Target: // a reference, such as to a parent case
-	case hasAmounts(r.Entity) || target.Relation == disclosure.Document:
+	case hasAmounts(r.Entity) || target.Relation == disclosure.Document && r.Entity.Name != "activity":
 		isOwned := account.ID.IsZero() && target.isCustomer && (!isCustom || f.Name == r.Entity.Parent)
 		isJoint, err := s.hasOtherContact(r)
 		if err != nil {
