@@ -59,7 +59,7 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.E
 			*list = append(*list, exported)
 		}
 	}
-	isWhole := (i.isOwn() || i.isCustomer) && !e.System
+	isWhole := (i.isOwn() || i.isCustomer || i.isExported) && !e.System
 	for _, m := range i.Matches {
 		if (m.Applies() || m.Reason == disclosure.Unbounded) && !e.System && !isWhole && e.FieldByID(m.cell) != nil {
 			add(m.Field, m.Sentence(), m.Earlier)

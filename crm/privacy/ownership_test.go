@@ -328,3 +328,26 @@ func TestErase_FindsTheNotesOnAPrivateDeal(t *testing.T) {
 	tm.erase("ann@acme.example")
 	tm.want(map[string]string{"activity/hers.subject": "", "activity/acme.subject": "Tiles"})
 }
+
+func TestErase_OffersAndExportsACustomRecordWithAPrice(t *testing.T) {
+	tm := newCompany(t)
+	contract := &crm.Entity{ID: crm.FirstCustomEntity, Name: "contract", Label: "Contract", Plural: "Contracts",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Title: []string{"name"}, Fields: []*crm.Field{
+			{ID: crm.FirstField, Name: "name", Label: "Name", Kind: crm.Text},
+			{ID: crm.FirstField + 1, Name: "client", Label: "Client", Kind: crm.Link, Target: "contact", Indexed: true},
+			{ID: crm.FirstField + 2, Name: "price", Label: "Price", Kind: crm.Decimal, Money: true},
+		}}
+	tm.commit(crm.Request{Actor: "setup", Intent: "catalog.install", Ops: crm.MetadataOps(contract)})
+	tm.create("contract/1 name=Wheelchair client=ann")
+	tm.wantExported("ann@acme.example", "Wheelchair")
+	person, selected := tm.identify("ann@acme.example"), map[string]bool{}
+	for _, s := range tm.plan(person, nil).Steps {
+		for _, m := range s.Matches {
+			selected[privacy.SelectionKey(m.ID)] = s.Entity.Name == "contract"
+		}
+	}
+	tm.erasePerson(person, selected)
+	if got := tm.entitiesContaining("Wheelchair"); got != nil {
+		t.Errorf("the selected contract remains in %v", got)
+	}
+}

@@ -20,6 +20,7 @@ type Item struct {
 	Matches  []Match
 
 	isCustomer bool // the record is, or belongs to, the person rather than their employer
+	isExported bool // in full, although only a user can decide to erase it
 }
 
 func (i *Item) isOwn() bool { return i.Relation == disclosure.Self || i.Relation == disclosure.Related }
@@ -82,7 +83,7 @@ func (p *Person) Search(v Records, opts SearchOptions) (*Data, error) {
 		willBeErased := about != nil && about.isOwn() && !about.Record.Erased() && !slices.Contains(opts.Excluded, about.Subject())
 		if !found.Entity.System || !willBeErased { // the erasure of a record includes its review items and merges
 			item := s.add(found.Row, disclosure.Mention)
-			item.Matches = append(item.Matches, found.Matches...)
+			item.Matches, item.isExported = append(item.Matches, found.Matches...), item.isExported || found.isExported
 		}
 	}
 	for _, item := range s.Items {
@@ -290,10 +291,14 @@ func (s *search) addLinked(r crm.Row, f *crm.Field, target *Item) error {
 		if err != nil {
 			return err
 		}
-		s.add(r, disclosure.Document).isCustomer = isOwned && !isJoint || s.person.has(account)
+		isCustomer := isOwned && !isJoint || s.person.has(account)
+		if isCustom && !isCustomer && target.isOwn() && !s.linksToOtherPerson(r) {
+			s.offerLinked(r, target)
+		}
+		s.add(r, disclosure.Document).isCustomer = isCustomer
 	case s.linksToOtherPerson(r):
 	case isCustom && f.Name != r.Entity.Parent:
-		s.offer(r, disclosure.Linked, mention.Match{})
+		s.offerLinked(r, target)
 	default:
 		if other, err := s.isFromOtherPerson(r); other || err != nil {
 			return err
@@ -301,6 +306,16 @@ func (s *search) addLinked(r crm.Row, f *crm.Field, target *Item) error {
 		s.add(r, disclosure.Related)
 	}
 	return nil
+}
+
+// offerLinked offers a record of a custom entity. If it links to the person and to nobody else's account, it is also exported.
+func (s *search) offerLinked(r crm.Row, target *Item) {
+	s.offer(r, disclosure.Linked, mention.Match{})
+	isPrivate := target.Relation == disclosure.Self && !slices.Contains(s.opts.Excluded, r.Subject())
+	for _, f := range r.Entity.Fields {
+		isPrivate = isPrivate && (f.Target != "account" || !r.Has(f.Name) || s.person.has(s.view.link(r, f.Name)))
+	}
+	s.mentions = append(s.mentions, Item{Row: r, isExported: isPrivate})
 }
 
 // isFromOtherPerson reports whether r is an email that another contact or lead wrote.
