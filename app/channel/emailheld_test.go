@@ -211,15 +211,17 @@ func TestEmail_AnswerToAnErasedEmailKeepsOnlyItsOwnWords(t *testing.T) {
 	e.deliver(heldBox, eva, "Invoice", "Message-ID: <e2@acme.test>", "Cc: "+rui)
 	e.deliver(heldBox, rui, "Re: Invoice", "Message-ID: <r2@acme.test>", "References: <e2@acme.test>")
 	e.awaitSync(heldBox, 4, 0, 0)
+	shared := e.one("case", `subject == "Asthma"`)
+	continued := shared.Text("number") // the subject of the case that takes Eva's email
 	e.eraseContact()
 
 	const quote = "\r\n\r\nLe 2 janv. 2027, Rui Costa <rui@acme.test> a écrit :\r\n> My asthma\r\n"
 	const outlook = "\r\n\r\nFrom: Rui Costa\r\nSent: Monday\r\nSubject: Asthma\r\n\r\nMy asthma"
 	for i, m := range []struct{ from, cites, subject, text, wantSubject, wantText, wantCase string }{
-		{eva, "<r1@acme.test>", "Re: Asthma", "Top" + quote, "Top", "Top", "Top"},
-		{bo, "<r1@acme.test>", "Re: Asthma", "Above" + quote + "Below", "Above Below", "Above\n\nBelow", "Top"},
-		{eva, "<e1@acme.test> <r1@acme.test>", "For Rui Costa", "Ask Rui Costa" + quote, "For …", "Ask (erased)", "Top"},
-		{bo, "<r1@acme.test>", "Re: Asthma", "Unmarked" + outlook, "Unmarked", "Unmarked", "Top"},
+		{eva, "<r1@acme.test>", "Re: Asthma", "Top" + quote, "Top", "Top", continued},
+		{bo, "<r1@acme.test>", "Re: Asthma", "Above" + quote + "Below", "Above Below", "Above\n\nBelow", continued},
+		{eva, "<e1@acme.test> <r1@acme.test>", "For Rui Costa", "Ask Rui Costa" + quote, "For …", "Ask (erased)", continued},
+		{bo, "<r1@acme.test>", "Re: Asthma", "Unmarked" + outlook, "Unmarked", "Unmarked", continued},
 		{eva, "<e2@acme.test> <r2@acme.test>", "Re: Invoice", "Mine" + quote, "Re: Invoice", "Mine", "Invoice"},
 		{"x@other.test", "<r1@acme.test>", "Re: Asthma", "No quote", "No quote", "No quote", "No quote"},
 	} {
@@ -231,7 +233,8 @@ func TestEmail_AnswerToAnErasedEmailKeepsOnlyItsOwnWords(t *testing.T) {
 			t.Errorf("got %s, want %q with the text %q and no Cc", got.Fields, m.wantSubject, m.wantText)
 		}
 	}
-	e.WantColumn(t, "case", `status != "closed"`, "description", "Text", "Top", "No quote")
+	e.WantCount(t, "case", `status != "closed"`, 3)
+	e.WantColumn(t, "case", `status != "closed" && description != null`, "description", "Text", "No quote")
 	e.WantCount(t, "held_email", `reason == "incomplete"`, 0) // accepting it could add nothing
 	if cut := e.one("activity", `subject == "Unmarked"`); !strings.Contains(cut.Text("delivery_note"), "may be missing") {
 		t.Errorf("got %s, want a warning of missing answers", cut.Fields)

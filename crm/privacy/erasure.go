@@ -70,7 +70,7 @@ func (x Erasure) Edits(p *Plan) (out []crm.Request) {
 		}
 		out = append(out, Edit(x.part(listed)))
 	}
-	return out
+	return append(out, x.continuationEdits(p)...) // last, because a rule can reject them
 }
 
 const maxRedactionBytes = crm.MaxMutation * 15 / 16
@@ -145,11 +145,7 @@ func (x Erasure) part(listed map[crm.FieldID][]string) crm.Op {
 }
 
 func erasureOp(kind crm.OpKind, id crm.RecordID, values map[crm.FieldID]crm.Value) crm.Op {
-	op := crm.Op{Kind: kind, Entity: crm.EntityErasure, Record: id}
-	for _, f := range slices.Sorted(maps.Keys(values)) {
-		op.Cells = append(op.Cells, crm.Input{Field: f, Value: values[f]})
-	}
-	return op
+	return crm.Op{Kind: kind, Entity: crm.EntityErasure, Record: id, Cells: inputsOf(values)}
 }
 
 // Edit returns an edit that the masters make for an erasure.

@@ -171,7 +171,7 @@ func (tm *testMaster) erasePerson(person *privacy.Person, selected map[string]bo
 	for _, s := range plan.Steps {
 		outcomes[s.Entity.Name+" "+s.Entity.TitleOf(s.Record)] = s.Outcome
 	}
-	x := privacy.Erasure{ID: tm.newID(), Now: func() time.Time { return tm.now }, NewID: tm.newID}
+	x := privacy.Erasure{ID: tm.newID(), Now: func() time.Time { return tm.now }, NewID: tm.newID, Timeline: 1}
 	edits = x.Edits(plan)
 	for _, e := range edits {
 		tm.commit(e)

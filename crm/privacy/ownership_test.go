@@ -224,6 +224,13 @@ func TestErase_ClosesASharedCaseAndRemovesQuotes(t *testing.T) {
 		"activity/outlook.body":   "The cooler is dead.\n\nFrom: (erased)\nSubject: (erased)\n\n(erased)",
 		"activity/inline.subject": "RE: (erased) [CS-1]",
 	})
+	tm.read("activity/inline", func(v privacy.Records, e *crm.Entity, r *crm.Record) {
+		next, err := v.Record(catalog.Case, e.Row(r).Link("case"))
+		tm.must(err)
+		if c := v.Schema().Row(next); c.Text("status") == "closed" || c.Link("contact") != idOf("contact/joann") || c.Text("priority") != "urgent" {
+			t.Errorf("the colleague's email is in %+v, want an open, urgent case of hers", next)
+		}
+	})
 	if got := tm.entitiesContaining("sthma"); got != nil {
 		t.Errorf("her words remain in %v", got)
 	}

@@ -38,7 +38,8 @@ type Plan struct {
 	RetainedUntil time.Time // when the last retention hold expires; zero if there is none
 	Unsearched    int       // see Data.Unsearched
 
-	matcher *mention.Matcher
+	matcher       *mention.Matcher
+	continuations []crm.Op // see Data.continueCase
 }
 
 // closedStatuses lists, by entity, the statuses that do not block an erasure.
@@ -61,25 +62,6 @@ func blockReason(i *Item) string {
 		return "the invoice is not paid"
 	}
 	return ""
-}
-
-const sharedCaseReason = "the case is open and other people have written in it; answer them first, because the erasure closes it"
-
-// hasOtherWriters reports whether the item is a case with a received email that is not the person's.
-func (d *Data) hasOtherWriters(i *Item) (bool, error) {
-	if i.Entity.Name != "case" {
-		return false, nil
-	}
-	e := d.view.Schema().Entity("activity")
-	for r, err := range d.view.Children(crm.Child{Entity: e, Field: e.Field(field.Case)}, i.Record.ID) {
-		if err != nil {
-			return false, err
-		}
-		if known := d.byRef[r.Ref()]; e.Row(r).Text(field.Direction) == "in" && (known == nil || !known.isOwn()) {
-			return true, nil
-		}
-	}
-	return false, nil
 }
 
 // PlanErasure determines the outcome for each record if the person is erased at now.
@@ -107,10 +89,10 @@ func PlanErasure(d *Data, now time.Time) (*Plan, error) {
 			s.Outcome = Cleaned
 		}
 		if reason := blockReason(i); reason != "" {
-			if shared, err := d.hasOtherWriters(i); err != nil {
+			if ops, err := d.continueCase(s); err != nil {
 				return nil, err
-			} else if shared {
-				reason = sharedCaseReason
+			} else if ops != nil {
+				plan.continuations, reason = append(plan.continuations, ops...), sharedCaseReason
 			}
 			plan.Blockers = append(plan.Blockers, Step{Item: i, Outcome: Kept, Reason: reason})
 		}

@@ -17,8 +17,8 @@ const blockerText = (reason = "") =>
   new Map([
     ["the case is open", i18n.t("the case is open")],
     [
-      "the case is open and other people have written in it; answer them first, because the erasure closes it",
-      i18n.t("the case is open and other people have written in it; answer them first, because the erasure closes it"),
+      "the case is open and other people have written in it; the erasure moves their emails to a new case",
+      i18n.t("the case is open and other people have written in it; the erasure moves their emails to a new case"),
     ],
     ["the order is in progress", i18n.t("the order is in progress")],
     ["the invoice is not paid", i18n.t("the invoice is not paid")],

@@ -1,0 +1,111 @@
+package privacy
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
+)
+
+const sharedCaseReason = "the case is open and other people have written in it; the erasure moves their emails to a new case"
+
+// continueCase returns the ops that move what remains of an open case to a new one, whose customer is the first other
+// person who wrote in it. It returns nil if there is no such person, or the step does not erase a case. The ops have no
+// timeline in their BaseVersion.
+func (d *Data) continueCase(s Step) ([]crm.Op, error) {
+	if s.Entity.Name != "case" || s.Outcome != Erased {
+		return nil, nil
+	}
+	e, id := d.view.Schema().Entity("activity"), s.Record.ID.Derive("continuation")
+	var first crm.Row
+	var moves []crm.Op
+	for r, err := range d.view.Children(crm.Child{Entity: e, Field: e.Field(field.Case)}, s.Record.ID) {
+		if err != nil {
+			return nil, err
+		}
+		if known := d.byRef[r.Ref()]; r.Erased() || known != nil && known.isOwn() {
+			continue
+		}
+		row := e.Row(r)
+		if d.isOthersRequest(row) && (!first.Exists() || crm.Compare(row.Value(field.At), first.Value(field.At)) < 0) {
+			first = row
+		}
+		values := map[crm.FieldID]crm.Value{e.Field(field.Case).ID: crm.LinkValue(id)}
+		if d.person.has(d.view.link(row, field.Account)) {
+			values[e.Field(field.Account).ID] = crm.Value{}
+		}
+		moves = append(moves, crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: r.ID, BaseVersion: crm.Version{Rev: r.Stamp.Rev}, Cells: inputsOf(values)})
+	}
+	if !first.Exists() {
+		return nil, nil
+	}
+	values, err := d.continuationValues(s.Row, counterpart(first))
+	return slices.Insert(moves, 0, crm.Op{Kind: crm.OpCreate, Entity: s.Entity.ID, Record: id, Cells: inputsOf(values)}), err
+}
+
+// isOthersRequest reports whether an activity is an email that another customer wrote.
+func (d *Data) isOthersRequest(r crm.Row) bool {
+	author := counterpart(r)
+	_, isOwn := d.person.Matcher.Value(author)
+	isWritten := r.Text(field.Kind) == "email" && r.Text(field.Direction) == "in" && cmp.Or(r.Text(field.Automatic), "bulk") == "bulk"
+	return isWritten && author.Kind() == crm.Email && !isOwn && !r.Value(field.ThirdParty).Bool()
+}
+
+// continuationValues returns the values of the case that continues old for the owner of an address. Its subject is the
+// old number, because the old subject is the erased person's.
+func (d *Data) continuationValues(old crm.Row, address crm.Value) (map[crm.FieldID]crm.Value, error) {
+	values := map[crm.FieldID]crm.Value{}
+	set := func(name string, v crm.Value) {
+		if f := old.Field(name); f != nil && !f.Retired && !v.IsNull() && f.Check(v) == nil {
+			values[f.ID] = v
+		}
+	}
+	set(field.Subject, crm.TextValue(cmp.Or(old.Text(field.Number), crm.ErasedText)))
+	set(field.Priority, old.Value(field.Priority))
+	for _, name := range []string{field.Owner, field.Queue} {
+		assignee, err := d.view.load(d.view.link(old, name))
+		if err != nil {
+			return nil, err
+		}
+		if work.IsActive(d.view.Schema(), assignee.Record) {
+			set(name, old.Value(name))
+		}
+	}
+	for _, name := range personEntities {
+		found, err := crm.WithEmail(d.view, d.view.Schema().Entity(name), address.Str())
+		if err != nil {
+			return nil, err
+		}
+		if len(found) == 1 {
+			set(name, crm.LinkValue(found[0].ID))
+			return values, nil
+		}
+	}
+	set(field.RequesterEmail, address)
+	return values, nil
+}
+
+// continuationEdits returns the edits that continue the shared cases of a plan.
+func (x Erasure) continuationEdits(p *Plan) (out []crm.Request) {
+	var groups [][]crm.Op
+	for _, op := range p.continuations {
+		if op.Kind == crm.OpPatch {
+			op.BaseVersion.Timeline = x.Timeline
+		}
+		groups = append(groups, []crm.Op{op})
+	}
+	for _, ops := range crm.PackEdits(groups) {
+		out = append(out, crm.Request{Actor: "cluster", Intent: "case.create", Ops: ops})
+	}
+	return out
+}
+
+func inputsOf(values map[crm.FieldID]crm.Value) (cells []crm.Input) {
+	for _, f := range slices.Sorted(maps.Keys(values)) {
+		cells = append(cells, crm.Input{Field: f, Value: values[f]})
+	}
+	return cells
+}
