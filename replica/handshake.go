@@ -147,8 +147,8 @@ func (hs *handshaker) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome)
 			return err
 		}
 		if renumbered != nil {
-			id.Incarnation = 0         // request a new incarnation for the new sequence numbers
-			if renumbered.readmitted { // the disk is not old, so its series continue
+			id.Incarnation = 0      // request a new incarnation for the new sequence numbers
+			if renumbered.trimmed { // the disk is not old, so its series continue
 				return j.SetIdentity(id)
 			}
 			return errors.Join(j.SetIdentity(id), renameIssuer(j, id, w.Incarnation))
@@ -182,9 +182,6 @@ func (hs *handshaker) compareHistory(j *store.JournalTx, id *store.Identity, h *
 		return renumber(j, id, w, hs.state.position())
 	}
 	if w.LastSeq == 0 {
-		if renumbered, err := hs.skipTrimmed(j, id, w); renumbered != nil || err != nil {
-			return renumbered, err
-		}
 		return hs.closeGap(j, id, w)
 	}
 	hash, known, err := chainAt(j, id, w.LastSeq)
@@ -210,49 +207,23 @@ func (hs *handshaker) compareHistory(j *store.JournalTx, id *store.Identity, h *
 	return nil, &crm.Error{Code: crm.CodeFrozen, Op: "connect", Item: fmt.Sprintf("node %d", id.Node), Message: message}
 }
 
-// closeGap renumbers the edits that the masters lack if their history ends in a gap of this disk's.
+// closeGap renumbers the edits that the masters lack, if this disk does not have the ones that precede them. Those
+// belong to another copy of the disk, or were trimmed because a later backup than the restored one had them.
 func (hs *handshaker) closeGap(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome) (*renumbering, error) {
-	if inGap, err := endsInGap(j, id, w); !inGap || err != nil {
+	next, broken, err := chainBreak(j, id, w)
+	if !broken || err != nil {
 		return nil, hs.repairer.tolerateCorruption(err)
 	}
-	return renumberFrom(j, id, w, hs.state.position(), w.LastSeq+1)
-}
-
-// skipTrimmed renumbers the edits of a readmitted node that has dropped its first ones because a later backup had them.
-// The admin chose to continue without that backup, so those edits are recovered from the node's copies instead.
-func (hs *handshaker) skipTrimmed(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome) (*renumbering, error) {
-	if readmitted, err := hs.joinedAfterBackup(w); !readmitted || err != nil {
+	gapStart, err := getNumber(j, metaGapBefore(next))
+	switch at := hs.state.position(); {
+	case err != nil:
 		return nil, hs.repairer.tolerateCorruption(err)
+	case gapStart != 0 && crm.Seq(gapStart) <= w.LastSeq+1:
+		return renumberFrom(j, id, w, at, w.LastSeq+1)
+	case at.isSwitching(): // otherwise the base has nothing to save, and only the later backup has the trimmed edits
+		return skipTrimmed(j, id, w, at)
 	}
-	if _, broken, err := chainBreak(j, id, w); !broken || err != nil {
-		return nil, hs.repairer.tolerateCorruption(err)
-	}
-	renumbered, err := renumberFrom(j, id, w, hs.state.position(), 1)
-	if renumbered != nil {
-		renumbered.readmitted = true
-	}
-	return renumbered, err
-}
-
-// joinedAfterBackup reports whether the base is switching to masters that had lost this node's record.
-func (hs *handshaker) joinedAfterBackup(w *syncproto.Welcome) (joined bool, _ error) {
-	p := hs.state.position()
-	lineage, err := lineageOf(w)
-	if err != nil || !p.isSwitching() {
-		return false, err
-	}
-	err = hs.files.base.View(func(tx *store.Tx) error {
-		for node, err := range tx.Scan(crm.EntityNode) {
-			if err != nil {
-				return err
-			}
-			if crm.NodeID(node.Value(crm.NodeNumber).Int()) == hs.cfg.ID.Node {
-				joined = node.Entered > max(p.rev, lineage.EndOf(p.readPoint.timeline))
-			}
-		}
-		return nil
-	})
-	return joined, err
+	return nil, nil
 }
 
 // chainAt returns the chain hash after the local mutation seq, and whether it is known.

@@ -101,15 +101,17 @@ func recordGap(j *store.JournalTx, first, next crm.Seq) error {
 	return setNumber(j, metaGapBefore(next), cmp.Or(adjacent, uint64(first)))
 }
 
-// endsInGap reports whether restored masters have lost mutations of another disk copy, to which the later mutations
-// of this disk are chained. This disk cannot resend them, so it must chain its own again.
-func endsInGap(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome) (bool, error) {
-	next, broken, err := chainBreak(j, id, w)
-	if err != nil || !broken {
-		return false, err
+// skipTrimmed renumbers the edits that follow trimmed ones. The switch of timeline saves copies of the records, from
+// which an admin recovers the trimmed edits.
+func skipTrimmed(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome, at position) (*renumbering, error) {
+	id.NextSeq++ // if a backup with all the old edits is restored later, the unused number tells the gap from a fork
+	next := id.NextSeq
+	renumbered, err := renumberFrom(j, id, w, at, w.LastSeq+1)
+	if err != nil {
+		return nil, err
 	}
-	first, err := getNumber(j, metaGapBefore(next))
-	return first != 0 && crm.Seq(first) <= w.LastSeq+1, err
+	renumbered.trimmed = true
+	return renumbered, recordGap(j, w.LastSeq+1, next)
 }
 
 // chainBreak returns the journal's first Seq after the masters' last, and whether mutations are missing between them.
@@ -206,7 +208,7 @@ type renumbering struct {
 	oldLastSeq, mastersLastSeq, newLastSeq crm.Seq             // the newest Seq before renumbering, at the masters, and after renumbering
 	alreadySent                            []crm.Seq           // outbox entries that the masters are assumed to have
 	newSeqs                                map[crm.Seq]crm.Seq // old Seq → new Seq
-	readmitted                             bool                // see skipTrimmed
+	trimmed                                bool                // see skipTrimmed
 }
 
 // renumberingRoom is the number of bytes that a mutation leaves free for a Gap, an Original and a longer Seq.
@@ -332,7 +334,7 @@ func (s seqMapper) remap(m *crm.Mutation, prev crm.ChainHash) {
 // publishRenumbering logs a renumbering and records the mapping for callers that wait on an old Seq.
 func (hs *handshaker) publishRenumbering(n *renumbering) {
 	message := "this disk was rolled back: its new edits were renumbered"
-	if n.readmitted {
+	if n.trimmed {
 		message = "this node no longer has its oldest edits; their records are offered for recovery instead"
 	}
 	hs.cfg.Logger.Error(message,

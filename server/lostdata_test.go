@@ -770,3 +770,41 @@ func TestRecovery_NamesLostMerges(t *testing.T) {
 		}
 	})
 }
+
+// A later backup makes Lisbon trim its journal. The admin restores the older one, and then the later one after all.
+func TestRecovery_FromAnOlderBackup(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		d, ctx := newRestoreDrill(t), t.Context()
+		account := d.create(d.lisbon, "account", api.Fields{"name": "Before"})
+		d.backUp()
+		d.porto.Stop()
+		invoice := api.Fields{"account": account, "invoice_date": "2000-01-01"}
+		d.create(d.lisbon, "invoice", invoice)
+		d.patch(d.lisbon, "account", account, api.Fields{"description": "trimmed"})
+		d.converge(d.lisbon)
+		later := d.hq.SaveSnapshot(t)
+		backup, err := recovery.VerifySnapshot(ctx, later)
+		must(t, errors.Join(err, d.hq.Master().AnnounceBackup(ctx, backup)))
+		d.lisbon.Restart(t) // the handshake trims the journal
+		d.lisbon.Sync(t, d.hq)
+
+		d.restore()
+		servertest.PassTime(5 * time.Minute)
+		d.hq.WantCount(t, "invoice", "", 0)
+		d.confirm(api.RecoveryRequest{List: d.list(d.lisbon).ID})
+		d.converge(d.lisbon)
+		d.create(d.lisbon, "invoice", invoice)
+		check := func() {
+			t.Helper()
+			d.hq.WantCount(t, "account", `description == "trimmed"`, 1)
+			d.hq.WantColumn(t, "invoice", "", "number", "INV-LISBON-000001", "INV-LISBON-000002")
+		}
+		check()
+
+		d.snapshot = later
+		d.restore()
+		servertest.PassTime(5 * time.Minute)
+		d.converge(d.lisbon)
+		check()
+	})
+}

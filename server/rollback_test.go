@@ -366,7 +366,7 @@ func TestRollback_TwiceToOneSnapshot(t *testing.T) {
 	})
 }
 
-// The branch has dropped an edit that a later backup covers, so only that backup can bring the masters up to date.
+// The branch has dropped an edit that a later backup covers, so it offers the record. That backup can still be restored.
 func TestRollback_PastABackup(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
@@ -386,13 +386,10 @@ func TestRollback_PastABackup(t *testing.T) {
 		branch.Stop()
 		branch = servertest.Start(t, branch.Settings)
 		awaitProblem(t, hq, crm.CodeRolledBack)
-		awaitProblem(t, branch, crm.CodeEditsMissing)
-		if !slices.Contains((&restoreDrill{T: t}).savedIDs(branch), account) { // it may stop before it has switched
-			branch.WantCount(t, "account", `name == "Lost"`, 1)
-		}
+		wantRecovered(t, hq, branch, account)
+		hq.WantColumn(t, "account", "", "name", "Acme", "Lost", "Pending")
 
 		hq.Stop()
-		must(t, recovery.CheckNoNewerData(hq.Settings, path))
 		_, err = recovery.Restore(t.Context(), hq.Settings, path, servertest.Env())
 		must(t, err)
 		hq.Restart(t)

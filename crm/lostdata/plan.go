@@ -37,7 +37,6 @@ type Branch struct {
 	Node        crm.NodeID
 	Site        string
 	territories map[crm.TerritoryID]bool // the granted territories
-	readmitted  crm.Rev                  // when its lost record was created again; 0: never
 }
 
 // Holds reports whether the branch's site has the territory.
@@ -137,11 +136,7 @@ func readBranches(v Records) (map[crm.NodeID]Branch, error) {
 		}
 		if node.Value(crm.NodeRole).Str() == "replica" && node.Value(crm.NodeStatus).Str() != "removed" {
 			n, site := crm.NodeID(node.Value(crm.NodeNumber).Int()), node.Value(crm.NodeSite).Str()
-			branch := Branch{Node: n, Site: site, territories: grants[crm.FoldCase(site)]}
-			if crm.IsLostNode(node) {
-				branch.readmitted = node.Entered
-			}
-			out[n] = branch
+			out[n] = Branch{n, site, grants[crm.FoldCase(site)]}
 		}
 	}
 	return out, nil
@@ -224,11 +219,12 @@ func (p *planner) refuse(s *saved, reason string) {
 	p.refused = append(p.refused, &Item{Branch: p.branches[s.node], Refusal: reason, Changes: []*Change{{Entity: crm.Clip(s.name), Record: s.ID}}})
 }
 
-// willResend reports whether the edit comes from a branch, which resends it by itself. One that was readmitted since
-// the restore may have dropped the edit.
-func (p *planner) willResend(s crm.Stamp) bool {
-	branch, ok := p.branches[s.Node]
-	return ok && branch.readmitted <= p.fork
+// willResend reports whether an edit of the copy s comes from a branch that has yet to resend it. A branch offers its
+// copies only after that. What is still missing then was rejected, or was no longer in its journal.
+func (p *planner) willResend(s *saved, edit crm.Stamp) bool {
+	_, isBranch := p.branches[edit.Node]
+	_, hasResent := p.decided[nodeTimeline{edit.Node, s.Timeline}]
+	return isBranch && !hasResent
 }
 
 // compare returns the change that recovers a copy, or nil if nothing was lost.
@@ -245,7 +241,7 @@ func (p *planner) compare(s *saved) (*Change, error) {
 	// A value that the record has had since the restore was recovered, or entered again, and then replaced.
 	history = slices.DeleteFunc(history, func(r *crm.Record) bool { return r.Stamp.Rev <= s.Fork })
 	if s.Deleted {
-		if s.current.Deleted || p.willResend(s.Stamp) || slices.ContainsFunc(history, func(r *crm.Record) bool { return r.Deleted }) {
+		if s.current.Deleted || p.willResend(s, s.Stamp) || slices.ContainsFunc(history, func(r *crm.Record) bool { return r.Deleted }) {
 			return nil, nil
 		}
 		if s.Merged() {
@@ -264,15 +260,13 @@ func (p *planner) compare(s *saved) (*Change, error) {
 		if cur != nil && cur.Stamp.Derived() && cur.Stamp.Rev > s.Fork && f.Stricter(cur.Value, cell.Value) {
 			continue // the restore has repeated an opt-out that the branch had not received
 		}
-		// If the last edit of a counter or set was resent and the result differs, an earlier edit was lost.
-		sameLastEdit := cur != nil && cur.Stamp.Node == cell.Stamp.Node && cur.Stamp.Seq == cell.Stamp.Seq
-		lacksPart := (f.ConflictPolicy() == crm.Counter || f.Kind == crm.Choices) && sameLastEdit
-		if p.willResend(cell.Stamp) && !lacksPart || slices.ContainsFunc(history, func(r *crm.Record) bool {
+		if p.willResend(s, cell.Stamp) || slices.ContainsFunc(history, func(r *crm.Record) bool {
 			return r.Cell(f.ID) != nil && r.Cell(f.ID).Stamp.Rev > s.Fork && r.Value(f.ID).Equal(cell.Value)
 		}) {
 			continue
 		}
-		c.Fields = append(c.Fields, Value{Field: f, Saved: cell.Value, Current: s.current.Value(f.ID), Conflict: p.isConflict(s, cell.Stamp, cur)})
+		conflict := p.isConflict(s, cell.Stamp, cur) || p.mayIncludeNewEdits(s, f, cell.Stamp, cur)
+		c.Fields = append(c.Fields, Value{Field: f, Saved: cell.Value, Current: s.current.Value(f.ID), Conflict: conflict})
 	}
 	switch {
 	case s.current.Deleted && s.current.Stamp.Rev <= s.Fork && !s.current.Merged():
@@ -298,6 +292,14 @@ func (p *planner) isConflict(s *saved, lost crm.Stamp, cur *crm.Cell) bool {
 	return cur.Stamp.Seq > p.decided[nodeTimeline{cur.Stamp.Node, s.Timeline}] || cur.Stamp.HLC > lost.HLC && !sameEdit
 }
 
+// mayIncludeNewEdits reports whether cur is a counter or set to which another node added after the branch that made the
+// saved edit had reconnected. Its stamp then does not show whether that branch also sent new edits.
+func (p *planner) mayIncludeNewEdits(s *saved, f *crm.Field, edit crm.Stamp, cur *crm.Cell) bool {
+	_, isBranch := p.branches[edit.Node]
+	combines := f.ConflictPolicy() == crm.Counter || f.Kind == crm.Choices
+	return isBranch && combines && cur != nil && cur.Stamp.Rev > s.Fork && cur.Stamp.Node != edit.Node
+}
+
 // eventFields lists derived fields that record when or where something happened. Deriving them again would give
 // the time and place of the recovery.
 var eventFields = []string{field.ClosedAt, field.RespondedAt, field.ConvertedAt, field.From, field.Site, field.Snapshot}
@@ -310,7 +312,7 @@ var openingFields = map[string]string{field.Paid: field.OpeningPaid, field.Credi
 func (p *planner) creation(c *Change) (*Change, error) {
 	s := c.source
 	item, rejected, err := p.v.Refused(s.Ref())
-	if err != nil || s.Deleted || s.created().Rev <= s.Fork || p.willResend(s.created()) && !rejected {
+	if err != nil || s.Deleted || s.created().Rev <= s.Fork || p.willResend(s, s.created()) && !rejected {
 		return nil, err
 	}
 	c.Action, c.Title, c.rejection = Create, s.e.TitleOf(s.Record), item
