@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/lostdata"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server"
@@ -806,5 +807,43 @@ func TestRecovery_FromAnOlderBackup(t *testing.T) {
 		servertest.PassTime(5 * time.Minute)
 		d.converge(d.lisbon)
 		check()
+	})
+}
+
+func TestRecovery_ValuesOfALostField(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		d, ctx := newRestoreDrill(t), t.Context()
+		addField := func() {
+			const text = `{"entities": [{"name": "account", "fields": [{"name": "berth", "label": "Berth", "kind": "text"}]}]}`
+			var spec schemadiff.Spec
+			must(t, json.Unmarshal([]byte(text), &spec))
+			_, err := d.hq.Client.Schema().Apply(ctx, spec, false)
+			must(t, err)
+			d.converge(d.lisbon)
+		}
+		old := d.create(d.lisbon, "account", api.Fields{"name": "Old"})
+		d.backUp()
+		d.porto.Stop()
+		addField()
+		d.patch(d.lisbon, "account", old, api.Fields{"berth": "B1"})
+		d.converge(d.lisbon)
+		d.hq.Stop()
+		offline := d.lisbon.Create(t, "account", api.Fields{"name": "Marram", "berth": "B2"})
+		d.lisbon.Create(t, "contact", api.Fields{"last_name": "Berg", "account": offline})
+		d.restore()
+		d.converge(d.lisbon)
+		d.hq.WantCount(t, "contact", `last_name == "Berg"`, 1)
+
+		addField()
+		d.confirm(api.RecoveryRequest{List: d.list(d.lisbon).ID})
+		d.hq.WantColumn(t, "account", `berth == "B1"`, "name", "Old")
+		page, err := d.hq.Client.Reviews().Page(ctx, client.ReviewQuery{})
+		i := slices.IndexFunc(page.Items, func(item api.ReviewItem) bool { return item.Record == offline })
+		if err != nil || i < 0 {
+			t.Fatalf("got %+v, %v, want the parked value", page.Items, err)
+		}
+		_, err = d.hq.Client.Reviews().Resolve(ctx, page.Items[i].ID, "apply", untilCommitted)
+		must(t, err)
+		d.hq.WantColumn(t, "account", `berth == "B2"`, "name", "Marram")
 	})
 }

@@ -114,6 +114,7 @@ func (d *decider) run() error {
 	if d.m.Intent == crm.IntentLoad {
 		return load(d)
 	}
+	lostValues := takeValuesOfLostFields(d)
 	for i := range d.m.Ops {
 		op, err := withoutRepeatedUndo(d, &d.m.Ops[i])
 		if op != nil {
@@ -124,6 +125,9 @@ func (d *decider) run() error {
 		if err != nil {
 			return err
 		}
+	}
+	if err := parkValuesOfLostFields(d, lostValues); err != nil {
+		return err
 	}
 	if err := checkLinkTerritories(d); err != nil {
 		return err
