@@ -5,6 +5,13 @@ import { test } from "./sharedSession";
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 const territory = "sydney";
 
+// startQuote opens a new quote with one blank line. An earlier test may have left a draft.
+async function startQuote(page: Page) {
+  await page.goto("/app/quote/new");
+  await button(page, "Discard").click();
+  await button(page, "Add line").click();
+}
+
 test("an invoice with only a total is credited", async ({ page, create }) => {
   const account = await create("account", { name: "Ledger Lofts", territory });
   const invoice = await create("invoice", { account, invoice_date: "2025-12-01", status: "issued", total: "70 EUR" });
@@ -19,8 +26,7 @@ test("an invoice with only a total is credited", async ({ page, create }) => {
 test("a code followed by Enter chooses the product with exactly that code", async ({ page, create }) => {
   await create("product", { code: "CLEAT-M8", name: "Plain fitting" });
   await create("product", { code: "CLEAT-M8-ZN", name: "Cleat M8, zinc" });
-  await page.goto("/app/quote/new");
-  await button(page, "Add line").click();
+  await startQuote(page);
   const cell = page.getByLabel("Product, line 1").first();
   await cell.fill("CLEAT-M8");
   await page.keyboard.press("Enter");
@@ -29,9 +35,8 @@ test("a code followed by Enter chooses the product with exactly that code", asyn
 
 test("pasted rows find their products even if the names exceed one filter", async ({ page, create }) => {
   await create("product", { code: "THIMBLE-4", name: "Wire thimble" });
-  await page.goto("/app/quote/new");
-  await button(page, "Add line").click();
-  const rows = Array.from({ length: 45 }, (_, i) => `${"x".repeat(100)}${i}\t1`);
+  await startQuote(page);
+  const rows = Array.from({ length: 45 }, (_, i) => `${"x".repeat(i === 0 ? 300 : 70)}${i}\t1`);
   await page
     .getByLabel("Product, line 1")
     .first()

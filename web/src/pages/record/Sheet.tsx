@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { ActionIcon, Group, Table, Text, TextInput } from "@mantine/core";
 import { type ClipboardEvent, type KeyboardEvent, memo, type Ref, useImperativeHandle, useRef, useState } from "react";
 import { flushSync } from "react-dom";
-import { fetchPage } from "../../api/client";
+import { useEntity } from "../../api/hooks";
 import { etagOf } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
 import { Icon, type IconName } from "../../ui/Icon";
@@ -11,6 +11,7 @@ import { notifySaveError } from "../../ui/notifySaveError";
 import { Value } from "../../ui/Value";
 import css from "./lines.module.css";
 import { type Product, ProductCell } from "./ProductCell";
+import { fetchProducts } from "./products";
 import {
   cellValue,
   hasForeignPrice,
@@ -66,24 +67,11 @@ export function addLine(sheet: Rows, lineEntity: Entity) {
 }
 
 const maxPastedRows = 300;
-const namesPerRequest = 20; // a filter has at most 8 KiB
-
-// fetchProducts returns the products that have one of the names as their code or name.
-async function fetchProducts(names: string[]): Promise<Item[]> {
-  const left = names.filter(Boolean);
-  const found: Item[] = [];
-  while (left.length > 0) {
-    const batch = left.splice(0, namesPerRequest);
-    const codes = [...new Set([...batch, ...batch.map((name) => name.toUpperCase())])];
-    const filter = `code in ${JSON.stringify(codes)} || name in ${JSON.stringify(batch)}`;
-    found.push(...(await fetchPage("product", { filter, fields: "code,name", limit: 500 })).items);
-  }
-  return found;
-}
 
 // Sheet renders the editable rows of a document's lines, with keyboard navigation.
 export function Sheet({ ref, lineEntity, currency, sheet, preview, errors }: Props) {
   const fields = columnsOf(lineEntity);
+  const productEntity = useEntity("product");
   const sheetRef = useRef(sheet);
   sheetRef.current = sheet;
   const hasField = (field: string) => lineEntity.fields.some((f) => f.name === field);
@@ -112,7 +100,8 @@ export function Sheet({ ref, lineEntity, currency, sheet, preview, errors }: Pro
     event.preventDefault();
     if (rows.length > maxPastedRows)
       return notifySaveError(new Error(i18n.t("Paste at most {n} rows at a time.", { n: maxPastedRows })));
-    const products = await fetchProducts(rows.map((r) => r.name ?? "")).catch(notifySaveError);
+    const names = rows.map((r) => r.name ?? "");
+    const products = await fetchProducts(productEntity, ["code", "name"], names).catch(notifySaveError);
     if (!products) return;
     const values = rows.map(({ name = "", ...cells }): Record<string, InputValue> => {
       const withCode = (code: string) => products.find((p) => p.code === code);
