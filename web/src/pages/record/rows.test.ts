@@ -23,6 +23,13 @@ test("a pasted number stays in its column", () => {
   expect(parsePastedRows("A\t3\t5.00\nB\t\t6.00")?.[1]).toEqual({ name: "B", unit_price: "6.00" });
 });
 
+test.each(["", "Code\tDescription\tQty\tPrice\n"])("an empty description column is skipped after %j", (header) => {
+  expect(parsePastedRows(`${header}A\t\t3\t5.00\nB\t\t4\t6.00`)).toEqual([
+    { name: "A", quantity: "3", unit_price: "5.00" },
+    { name: "B", quantity: "4", unit_price: "6.00" },
+  ]);
+});
+
 test("lines keep their order, and only changes are sent", () => {
   const item = (id: string, line_number: number) => ({ id, entity: "order_line", etag: "t", line_number });
   const items = [item("a", 1), item("b", 2)];

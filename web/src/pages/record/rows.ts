@@ -168,14 +168,17 @@ const withoutUnit = (cell: string) => cell.replace(/[%\p{Sc}]|\b[A-Z]{3}\b/gu, "
 const isQuantity = (cell: string) => /^[+-]?[.,]?\d[\d\s.,']*([A-Z]{3})?$/.test(cell);
 
 // parsePastedRows parses rows copied from a spreadsheet. The first cell of a row names the product. Any text
-// before the first number is the description. The numbers are quantity, price, discount and tax rate, in that
-// order. An invalid number stays in its column for the user to correct. It returns undefined if the text is a
-// single cell.
+// before the first number is the description, and so is a second column that is always empty. The numbers are
+// quantity, price, discount and tax rate, in that order. An invalid number stays in its column for the user to
+// correct. It returns undefined if the text is a single cell.
 export function parsePastedRows(text: string): Record<string, string>[] | undefined {
   const rows = text.replace(/\r\n?/g, "\n").replace(/\n+$/, "").split("\n");
   if (rows.length === 1 && !text.includes("\t")) return undefined;
   const table = rows.map((row) => row.split("\t").map((cell) => cell.trim()));
-  const isTextColumn = (i: number) => table.some(([, ...cells]) => cells[i] && i < cells.findIndex(isQuantity));
+  const numbered = table.map((row) => row.slice(1)).filter((cells) => cells.some(isQuantity));
+  const lacksDescriptions = numbered.length > 0 && numbered.every((cells) => !cells[0]);
+  const isTextColumn = (i: number) =>
+    (i === 0 && lacksDescriptions) || numbered.some((cells) => cells[i] && i < cells.findIndex(isQuantity));
   const parsedRows = table.map(([name = "", ...cells]) => {
     const out: Record<string, string> = { name };
     let index = 0;
