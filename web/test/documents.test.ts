@@ -49,6 +49,7 @@ test("pasted rows find their products even if the names exceed one filter", asyn
       [...rows, "THIMBLE-4\t2"].join("\n"),
     );
   await expect.poll(() => page.getByLabel("Product, line 46").first().inputValue()).toBe("Wire thimble");
+  expect(await page.getByText("No product matches").count()).toBe(45);
 });
 
 test("an order is shipped in two equal parts on one day", async ({ page, create }) => {

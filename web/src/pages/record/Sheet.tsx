@@ -110,6 +110,7 @@ export function Sheet({ ref, lineEntity, currency, sheet, preview, errors }: Pro
         ...cells,
         description: cells.description ?? String(product?.name ?? name),
         ...(product && { product: { id: product.id, title: String(product.name) } }),
+        unmatched: product ? "" : name,
         own_price: Boolean(cells.unit_price),
       };
     });
@@ -238,6 +239,13 @@ const SheetRow = memo(function SheetRow({
             {i18n.t("This price is in {from}. Enter it in {currency}, or clear it to use the product’s price.", {
               from: String(row.typed.priced_in),
               currency,
+            })}
+          </Text>
+        )}
+        {Boolean(row.typed.unmatched) && !product && (
+          <Text size="xs" c="var(--app-warning)" role="status">
+            {i18n.t("No product matches “{name}”. Choose one, or keep this line as text.", {
+              name: String(row.typed.unmatched),
             })}
           </Text>
         )}

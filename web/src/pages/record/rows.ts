@@ -19,6 +19,7 @@ const draftField = (name: string): Field => ({ id: 0, name, label: "", kind: "te
 // under "order" and each cell under "<row key>.<field>". The pseudo-field "gone" marks a removed line, and
 // "seen" holds the line's ETag from when it was first edited. "priced_in" is the currency of the typed price,
 // and "own_price" marks a price that the user entered, as opposed to one copied from another document.
+// "unmatched" is a pasted code or name that no product has.
 export function rowsOf(items: Item[], draft: Pick<DraftState, "typed">): Row[] {
   const itemsByID = new Map(items.map((item) => [item.id, item]));
   const order = (draft.typed.order as string[] | undefined) ?? [];
