@@ -1,5 +1,6 @@
 import type { Page } from "playwright-core";
 import { expect } from "vitest";
+import { holdRequests } from "./browser";
 import { test } from "./sharedSession";
 
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
@@ -64,4 +65,18 @@ test("an order is shipped in two equal parts on one day", async ({ page, create 
     await page.getByRole("dialog").waitFor({ state: "detached" });
   }
   await expect.poll(() => button(page, "Create shipment…").count()).toBe(0);
+});
+
+test("saving waits for the product of a code that was just typed", async ({ page, create }) => {
+  await create("product", { code: "SHACKLE-9", name: "Bow shackle", unit_price: "12.50 EUR" });
+  const account = await create("account", { name: "Quick Clicks", territory, currency: "EUR" });
+  const order = await create("order", { account, order_date: "2025-12-01" });
+  await page.goto(`/app/order/${order}`);
+  await button(page, "Edit lines").click();
+  const release = await holdRequests(page, /\/v1\/product\?/);
+  await page.getByLabel("Product, line 1").first().fill("SHACKLE-9");
+  await button(page, "Save lines").click();
+  release();
+  await button(page, "Edit lines").waitFor();
+  await page.getByRole("row", { name: /^Bow shackle.*12\.50/ }).waitFor();
 });

@@ -16,6 +16,7 @@ import { addLine, columnsOf, focusCell, Sheet, type SheetHandle } from "./Sheet"
 import { LineSuggestions } from "./Suggestions";
 import { LineAlerts, Totals } from "./Totals";
 import { type LinesState, useLines } from "./useLines";
+import { type RunLookup, useLookups } from "./useLookups";
 
 interface Props {
   document: Entity;
@@ -78,9 +79,11 @@ function LoadedLines({ document, item, lineEntity, canEdit, onEditing, items }: 
       setSaving(false);
     }
   };
+  const lookups = useLookups(save);
+  const busy = saving || lookups.waiting;
   const onKeyDown = (event: KeyboardEvent) => {
     event.stopPropagation();
-    if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) save();
+    if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) lookups.requestSave();
   };
 
   return (
@@ -111,6 +114,7 @@ function LoadedLines({ document, item, lineEntity, canEdit, onEditing, items }: 
           lineEntity={lineEntity}
           currency={currency}
           editor={editor}
+          runLookup={lookups.run}
         />
       ) : (
         <LinesTable lineEntity={lineEntity} items={items} />
@@ -119,10 +123,10 @@ function LoadedLines({ document, item, lineEntity, canEdit, onEditing, items }: 
       <LineAlerts editor={editor} />
       {open && (
         <Group gap="sm" mt="sm">
-          <Button onClick={save} loading={saving}>
+          <Button onClick={lookups.requestSave} loading={busy}>
             {i18n.t("Save lines")}
           </Button>
-          <Button variant="default" onClick={close} disabled={saving}>
+          <Button variant="default" onClick={close} disabled={busy}>
             {i18n.t("Discard")}
           </Button>
           {!draft.persisted && (
@@ -160,10 +164,11 @@ interface LinesEditorProps {
   lineEntity: Entity;
   currency: string;
   editor: LinesState;
+  runLookup: RunLookup;
 }
 
 // LinesEditor is the editable table of lines, with hints for its keyboard shortcuts.
-export function LinesEditor({ document, account, lineEntity, currency, editor }: LinesEditorProps) {
+export function LinesEditor({ document, account, lineEntity, currency, editor, runLookup }: LinesEditorProps) {
   const sheet = useRef<SheetHandle>(null);
   const products = editor.sheet.rows.flatMap((row) => linkID({ ...row.item, ...row.typed }.product) ?? []);
   return (
@@ -178,6 +183,7 @@ export function LinesEditor({ document, account, lineEntity, currency, editor }:
             sheet={editor.sheet}
             preview={editor.preview}
             errors={editor.errors}
+            runLookup={runLookup}
           />
         </Table>
       </ScrollArea>

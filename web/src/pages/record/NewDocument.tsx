@@ -22,6 +22,7 @@ import { cellValue, numericFields } from "./rows";
 import { addLine, focusCell } from "./Sheet";
 import { LineAlerts, Totals } from "./Totals";
 import { useLines } from "./useLines";
+import { useLookups } from "./useLookups";
 
 const formFieldNames = [
   "account",
@@ -108,6 +109,8 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
     documentOps: valid && !saving ? [createOp] : undefined,
     canPreview: valid && !saving,
   });
+  const lookups = useLookups(() => void save());
+  const busy = saving || lookups.waiting;
 
   // copyFromAccount copies the addresses, payment terms, currency and price book of an account into the
   // draft.
@@ -179,7 +182,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
     if (source && !copying) queueMicrotask(() => focusLines()); // addLine cannot flush during an effect
   }, [source, copying]);
 
-  const save = async () => {
+  const save = async (): Promise<void> => {
     const invalid = validateFields(allFields, typed);
     setErrors(invalid);
     const firstInvalid = fields.find((f) => invalid[f.name]);
@@ -200,7 +203,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
     event.preventDefault();
-    save();
+    lookups.requestSave();
   };
   const renderInput = (f: Field, focus = false) => (
     <Input
@@ -219,7 +222,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
       {restored && (
         <Group gap="xs" role="status">
           <Text size="sm">{i18n.t("Your unsaved draft was restored.")}</Text>
-          <Button variant="default" size="xs" disabled={saving} onClick={discard}>
+          <Button variant="default" size="xs" disabled={busy} onClick={discard}>
             {i18n.t("Start over")}
           </Button>
         </Group>
@@ -239,6 +242,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
           lineEntity={lineEntity}
           currency={currency}
           editor={editor}
+          runLookup={lookups.run}
         />
         {!values.account && !hasContact && editor.sheet.rows.length > 0 && (
           <Text size="sm" mt="xs">
@@ -248,10 +252,10 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
         <Totals document={entity} item={editor.documentPreview} />
         <LineAlerts editor={editor} />
         <Group gap="sm" mt="sm">
-          <Button onClick={save} loading={saving || copying}>
+          <Button onClick={lookups.requestSave} loading={busy || copying}>
             {i18n.t("Save")}
           </Button>
-          <Button variant="default" disabled={saving} onClick={discard}>
+          <Button variant="default" disabled={busy} onClick={discard}>
             {i18n.t("Discard")}
           </Button>
           {!(draft.persisted && linesDraft.persisted) && (

@@ -7,8 +7,9 @@ import { api, fetchPage } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import type { Api } from "../../api/types";
 import { fieldsNamed } from "../../ui/labels";
-import { titleOf } from "../../ui/title";
 import { textOf } from "../../ui/Value";
+import { fetchProducts } from "./products";
+import type { RunLookup } from "./useLookups";
 
 export type Product = Api["RecordRef"];
 
@@ -20,6 +21,7 @@ interface Props {
   onText: (text: string) => void;
   onChoose: (product: Product) => void;
   onCode: (product: Product, text: string) => void; // the user has left the cell, and its text is the product's code
+  runLookup: RunLookup;
 }
 
 const maxOptions = 8;
@@ -38,7 +40,7 @@ async function findOptions(q: string, signal: AbortSignal) {
 
 // ProductCell is the input in which the user searches for a line's product by name or code. If the user
 // selects no product, a text that is not a code becomes the line's description.
-export function ProductCell({ label, text, cell, error, onText, onChoose, onCode }: Props) {
+export function ProductCell({ label, text, cell, error, onText, onChoose, onCode, runLookup }: Props) {
   const combobox = useCombobox({ onDropdownClose: () => combobox.resetSelectedOption() });
   const [query] = useDebouncedValue(text.trim(), 100);
   const products = useQuery({
@@ -52,17 +54,17 @@ export function ProductCell({ label, text, cell, error, onText, onChoose, onCode
   const details = entity ? fieldsNamed(entity, ["code", "unit_price"]) : [];
   const edited = useRef(false); // since the last choice
   const findByCode = async (code: string): Promise<Product | undefined> => {
-    if (code === "") return undefined;
-    const codes = JSON.stringify([code, code.toUpperCase()]);
-    const page = await fetchPage("product", { filter: `code in ${codes}` }).catch(() => undefined);
-    const item = page?.items.find((p) => p.code === code) ?? page?.items[0];
-    return item && entity ? { id: item.id, title: titleOf(entity, item) } : undefined;
+    const items = await fetchProducts(entity, ["code"], [code]);
+    const item = items.find((p) => p.code === code) ?? items[0];
+    return item && { id: item.id, title: String(item.name) };
   };
-  const matchCode = async () => {
+  const matchCode = () => {
     if (!edited.current) return;
     edited.current = false;
-    const product = await findByCode(text.trim());
-    if (product) onCode(product, text);
+    runLookup(async () => {
+      const product = await findByCode(text.trim());
+      if (product) onCode(product, text);
+    });
   };
   const choose = (product: Product) => {
     edited.current = false;
@@ -95,21 +97,20 @@ export function ProductCell({ label, text, cell, error, onText, onChoose, onCode
             combobox.closeDropdown();
             matchCode();
           }}
-          onKeyDown={async (e) => {
-            if (
-              e.key !== "Enter" ||
-              e.ctrlKey ||
-              e.metaKey ||
-              !combobox.dropdownOpened ||
-              combobox.getSelectedOptionIndex() >= 0
-            )
-              return;
+          onKeyDown={(e) => {
+            if (e.key !== "Enter") return;
+            if (e.ctrlKey || e.metaKey) return matchCode(); // the form is about to be saved
+            if (!combobox.dropdownOpened || combobox.getSelectedOptionIndex() >= 0) return;
             e.preventDefault(); // a code followed by Enter selects the product without waiting for the list
-            const typed = e.currentTarget.value.trim();
-            const [byCode, found] = await Promise.all([findByCode(typed), findProducts(typed || "-").catch(() => [])]);
-            const product = byCode ?? found[0]; // the search can rank a longer code or a name above the exact code
-            if (product) choose(product);
-            else combobox.closeDropdown();
+            const input = e.currentTarget;
+            const typed = input.value.trim();
+            runLookup(async () => {
+              const [byCode, found] = await Promise.all([findByCode(typed), findProducts(typed || "-").catch(() => [])]);
+              if (!input.isConnected || input.value.trim() !== typed) return;
+              const product = byCode ?? found[0]; // the search can rank a longer code or a name above the exact code
+              if (product) choose(product);
+              else combobox.closeDropdown();
+            });
           }}
         />
       </Combobox.Target>

@@ -22,6 +22,7 @@ import {
   type Sheet as Rows,
 } from "./rows";
 import { TaxCell } from "./TaxCell";
+import type { RunLookup } from "./useLookups";
 
 export interface SheetHandle {
   addProduct: (product: Product) => void; // fills the first blank line, or a new one
@@ -34,6 +35,7 @@ interface Props {
   sheet: Rows;
   preview: Item[]; // the server's preview of the rows
   errors: Record<string, Record<string, string>>; // error messages by row key and field name
+  runLookup: RunLookup;
 }
 
 export const columnsOf = (lineEntity: Entity): Field[] =>
@@ -69,7 +71,7 @@ export function addLine(sheet: Rows, lineEntity: Entity) {
 const maxPastedRows = 300;
 
 // Sheet renders the editable rows of a document's lines, with keyboard navigation.
-export function Sheet({ ref, lineEntity, currency, sheet, preview, errors }: Props) {
+export function Sheet({ ref, lineEntity, currency, sheet, preview, errors, runLookup }: Props) {
   const fields = columnsOf(lineEntity);
   const productEntity = useEntity("product");
   const sheetRef = useRef(sheet);
@@ -145,7 +147,7 @@ export function Sheet({ ref, lineEntity, currency, sheet, preview, errors }: Pro
     event.preventDefault();
   };
 
-  const handlers = { applyProduct, paste };
+  const handlers = { applyProduct, paste, runLookup };
   const handlersRef = useRef(handlers);
   handlersRef.current = handlers;
   return (
@@ -182,7 +184,8 @@ interface RowProps {
   handlersRef: {
     current: {
       applyProduct: (row: Row, product: { id: string; title: string }, moveFocus?: boolean) => void;
-      paste: (row: Row, event: ClipboardEvent) => void;
+      paste: (row: Row, event: ClipboardEvent) => Promise<unknown>;
+      runLookup: RunLookup;
     };
   };
 }
@@ -217,7 +220,7 @@ const SheetRow = memo(function SheetRow({
       <Table.Td
         data-label={i18n.t("Product")}
         className={css.product}
-        onPaste={(e) => handlersRef.current.paste(row, e)}
+        onPaste={(e) => handlersRef.current.runLookup(() => handlersRef.current.paste(row, e))}
       >
         <ProductCell
           label={label(i18n.t("Product"))}
@@ -228,6 +231,7 @@ const SheetRow = memo(function SheetRow({
             sheet.current.type(row, "description", text);
             if (text === "") sheet.current.type(row, "product", null);
           }}
+          runLookup={(lookup) => handlersRef.current.runLookup(lookup)}
           onChoose={(product) => handlersRef.current.applyProduct(row, product)}
           onCode={(product, code) => {
             const typed = sheet.current.rows.find((r) => r.key === row.key)?.typed;
