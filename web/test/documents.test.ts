@@ -80,3 +80,19 @@ test("saving waits for the product of a code that was just typed", async ({ page
   await button(page, "Edit lines").waitFor();
   await page.getByRole("row", { name: /^Bow shackle.*12\.50/ }).waitFor();
 });
+
+test("a new order waits for its account's values, which do not replace later input", async ({ page, create }) => {
+  const terms = { currency: "AUD", "billing_address.city": "Hobart" };
+  const account = await create("account", { name: "Slowline Marine", territory, ...terms });
+  await page.goto("/app/order/new");
+  const release = await holdRequests(page, new RegExp(`/v1/account/${account}`));
+  await page.getByRole("combobox", { name: "Account" }).fill("Slowline");
+  await page.getByRole("option", { name: "Slowline Marine" }).click();
+  await page.locator("input[name=currency]").fill("NZD");
+  await page.keyboard.press("Tab");
+  await button(page, "Save").click();
+  release();
+  await button(page, "Edit lines").waitFor();
+  const order = await page.request.get(`/api/v1/order/${new URL(page.url()).pathname.split("/").at(-1)}`);
+  expect(await order.json()).toMatchObject({ currency: "NZD", billing_address: { city: "Hobart" } });
+});

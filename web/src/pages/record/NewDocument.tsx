@@ -65,7 +65,10 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
   const [errors, setErrors] = useState<FieldErrors>({});
   const [saving, setSaving] = useState(false);
   const [restored, setRestored] = useState(Boolean(draft.etag));
+  // editedFields holds the fields that were changed since the account was chosen. Each choice starts a new set.
+  const editedFields = useRef(new Set<string>());
   const discard = () => {
+    editedFields.current = new Set();
     draft.drop();
     linesDraft.drop();
     setErrors({});
@@ -113,28 +116,33 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
   const busy = saving || lookups.waiting;
 
   // copyFromAccount copies the addresses, payment terms, currency and price book of an account into the
-  // draft.
-  const copyFromAccount = async (accountID: string) => {
-    const account = await api
-      .get("/{entity}/{id}", { path: { entity: "account", id: accountID } })
-      .catch(() => undefined);
-    for (const f of allFields.filter((f) => account && accountFieldNames.includes(f.name)))
-      draft.type(f, toInputValue(f, account?.[f.name] ?? defaults[f.name]), newID());
+  // draft, except those that the user has changed since choosing it.
+  const copyFromAccount = (accountID: string) => {
+    const edited = editedFields.current;
+    return lookups.run(async () => {
+      const account = await api.get("/{entity}/{id}", { path: { entity: "account", id: accountID } });
+      if (edited !== editedFields.current) return;
+      for (const f of allFields.filter((f) => accountFieldNames.includes(f.name) && !edited.has(f.name)))
+        draft.type(f, toInputValue(f, account[f.name] ?? defaults[f.name]), newID());
+    });
   };
-  const hasAccount = useRef(false);
-  hasAccount.current = Boolean(typed.account);
-  // copyFromContact chooses the account of a contact, unless the user has chosen one.
+  const chosen = useRef({ account: values.account, contact: values.contact });
+  chosen.current = { account: values.account, contact: values.contact };
+  // copyFromContact chooses the account of a contact, unless the user has chosen one, or another contact.
   const copyFromContact = async (contactID: string) => {
+    chosen.current.contact = contactID; // a cached contact can arrive before the next render
     const account = (await fetchItem("contact", contactID).catch(() => undefined))?.account as RecordRef | undefined;
-    if (!account?.id || hasAccount.current) return;
+    if (!account?.id || chosen.current.account || chosen.current.contact !== contactID) return;
     for (const f of fieldsNamed(entity, ["account"])) draft.type(f, toInputValue(f, account), newID());
     await copyFromAccount(account.id);
   };
   const onFieldChange = (field: Field, value: InputValue) => {
     draft.type(field, value, newID());
+    if (field.name === "account") editedFields.current = new Set();
+    editedFields.current.add(field.name);
     const linkedID = (value as { id: string } | null)?.id;
     if (linkedID && field.name === "account") copyFromAccount(linkedID);
-    if (linkedID && field.name === "contact") copyFromContact(linkedID);
+    if (linkedID && field.name === "contact") lookups.run(() => copyFromContact(linkedID));
   };
   // copyFromOpportunity copies the lines of an opportunity. One without lines becomes a single line.
   const copyFromOpportunity = async (opportunityID: string) => {
@@ -153,7 +161,8 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
     editor.sheet.add(
       sources.map((item) => ({ ...Object.fromEntries(cells(item)), priced_in: amount?.currency ?? "" })),
     );
-    if (amount?.currency) for (const f of fieldsNamed(entity, ["currency"])) draft.type(f, amount.currency, newID());
+    if (!amount?.currency || editedFields.current.has("currency")) return;
+    for (const f of fieldsNamed(entity, ["currency"])) onFieldChange(f, amount.currency);
   };
   // A form that was opened from a customer or an opportunity starts with its values, unless there is a draft.
   const [copying, setCopying] = useState(
