@@ -96,3 +96,15 @@ test("a new order waits for its account's values, which do not replace later inp
   const order = await page.request.get(`/api/v1/order/${new URL(page.url()).pathname.split("/").at(-1)}`);
   expect(await order.json()).toMatchObject({ currency: "NZD", billing_address: { city: "Hobart" } });
 });
+
+test("an expired quote is accepted after a warning", async ({ page, create }) => {
+  const account = await create("account", { name: "Second Thoughts", territory });
+  const quote = await create("quote", { account, quote_date: "2025-11-01", valid_until: "2025-11-30" });
+  await create("quote_line", { quote, description: "Oars", quantity: "2", unit_price: "5 EUR" });
+  await page.goto(`/app/quote/${quote}`);
+  await button(page, "Accept and create order").click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByText("This quote was valid until").waitFor();
+  await dialog.getByRole("button", { name: "Accept and create order" }).click();
+  await page.waitForURL("**/app/order/*");
+});

@@ -9,7 +9,7 @@ import { downloadPdf } from "../../api/download";
 import { queryClient, useEntity } from "../../api/hooks";
 import { createdKey, etagOf, updateRecord } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
-import { isoDate } from "../../ui/dates";
+import { formatFullDate, isoDate } from "../../ui/dates";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FieldValue, hasValue } from "../../ui/FieldValue";
 import { ActionDialog } from "../../ui/form/ActionDialog";
@@ -107,6 +107,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
   const refresh = () => queryClient.invalidateQueries({ queryKey: ["item", document.name, item.id] });
   const today = isoDate(new Date());
   const isOldQuote = String(item.quote_date ?? today) < today; // it may have been accepted on an earlier day
+  const isExpiredOn = (day: string) => String(item.valid_until ?? day) < day;
   const [orderDate, setOrderDate] = useState(today);
   const orderDateField = useEntity("order")?.fields.find((f) => f.name === "order_date");
   const createOrder = async (fields?: Record<string, unknown>) => {
@@ -129,7 +130,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
   const download = useDownload(() => downloadPdf(document.name, item.id, titleOf(document, item)));
   if (steps.length === 0) return null;
   const handlerFor = (action: Action) =>
-    action in statusByAction || (action === "order" && !isOldQuote)
+    action in statusByAction || (action === "order" && !isOldQuote && !isExpiredOn(today))
       ? () => runAction.mutate(action)
       : () => setDialog(action);
   const isReturn = document.name === "return_order";
@@ -209,6 +210,13 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
         >
           {orderDateField && (
             <Input field={orderDateField} value={orderDate} onChange={(value) => setOrderDate(String(value ?? ""))} />
+          )}
+          {isExpiredOn(orderDate || today) && (
+            <Text size="sm" c="var(--app-warning)" role="status">
+              {i18n.t("This quote was valid until {date}. Check that its prices still apply.", {
+                date: formatFullDate(String(item.valid_until)),
+              })}
+            </Text>
           )}
         </ActionDialog>
       )}
