@@ -125,7 +125,7 @@ func (f *DocumentConversion) Edit(v crm.View) (Edit, error) {
 		}
 	}
 	created := RecordRef{c.target, c.id}
-	ops, err := c.adjustRounding(c.appendDocumentOps(nil, created, c.header(), c.selections))
+	ops, err := c.adjustRounding(c.withFreightLine(c.appendDocumentOps(nil, created, c.header(), c.selections)))
 	if err != nil {
 		return Edit{}, err
 	}
@@ -227,7 +227,7 @@ func (c *converter) checkEarlierDocs() error {
 			if err != nil {
 				return err
 			}
-			linked = linked || c.targetLine.Row(l).Has(c.sourceLineField)
+			linked = linked || c.targetLine.Row(l).Has(c.sourceLineField) || l.ID == freightLineID(r.ID)
 		}
 		if !linked {
 			c.unlinkedDoc = cmp.Or(c.unlinkedDoc, r)
@@ -260,7 +260,7 @@ func (c *converter) checkRemaining() error {
 		}
 		return c.reject(crm.CodeInvalid, "%s is not linked to any source lines: specify the remaining lines", name)
 	}
-	if c.quantityErr == nil && len(c.selections) == 0 && c.lineCount > 0 {
+	if c.quantityErr == nil && len(c.selections) == 0 && c.lineCount > 0 && !c.billsOnlyFreight() {
 		return c.reject(crm.CodeInvalid, "nothing is left to be %s%s", c.participle, c.earlierDocsHint())
 	}
 	return c.quantityErr
@@ -303,6 +303,9 @@ func (c *converter) header() inputs {
 		skipFields = append(skipFields, field.Freight) // charged once, and refunded with the last credit note
 	}
 	values := copyFields(c.source, withoutDerived(c.From), c.target, nil, skipFields)
+	if c.Target == "invoice" { // freight may have been added since the last invoice
+		values.set(c.target, field.Freight, c.unbilledFreight())
+	}
 	if f := c.target.Field(field.TaxIncluded); f != nil && f.Default != "" { // a default must not change the meaning of the prices
 		values.set(c.target, f.Name, crm.BoolValue(c.source.Row(c.From).Value(f.Name).Bool()))
 	}

@@ -450,6 +450,21 @@ func TestDocumentConversion_FreightIsChargedOnce(t *testing.T) {
 	fx.want("invoice/c", "balance=0.00 EUR", "payment_status=credited")
 }
 
+func TestDocumentConversion_BillsFreightThatIsAddedLater(t *testing.T) {
+	fx := newOrder(t)
+	fx.must(fx.convert("order/o", "invoice/a", sales.DocumentConversion{}, "1=4"))
+	fx.edit("order/o", "freight=8 EUR")
+	fx.must(fx.convert("order/o", "invoice/b", sales.DocumentConversion{}))
+	fx.want("invoice/b", "freight=3 EUR", "total=69.00 EUR")
+	fx.edit("order/o", "freight=18 EUR", "freight_tax_rate=20")
+	fx.must(fx.convert("order/o", "invoice/c", sales.DocumentConversion{}))
+	fx.want("invoice/c", "freight=10 EUR", "total=12.00 EUR")
+	fx.want("order/o", "invoice_status=all")
+	fx.wantError(fx.convert("order/o", "invoice/d", sales.DocumentConversion{}), crm.CodeInvalid, "nothing is left")
+	fx.must(fx.convert("invoice/c", "credit_note/c", sales.DocumentConversion{}))
+	fx.want("invoice/c", "payment_status=credited")
+}
+
 // Despite rounding, an invoice's credit notes add up to its total. An order's invoices have no rounding line, and
 // differ from its total only by their rounding.
 func TestDocumentConversion_PartsAddUpToTotal(t *testing.T) {

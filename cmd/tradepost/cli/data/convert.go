@@ -55,7 +55,7 @@ func orderInvoice(c *cli.Env) *cobra.Command {
 	return conversionCommand(c, conversion{
 		verb: "invoice", sourceEntity: "order", targetEntity: "invoice", short: "Invoice all or part of an order",
 		long: `Create an invoice for the part of an order that has not been invoiced yet. With --shipped,
-include only shipped goods. Freight is charged on the first invoice.
+include only shipped goods. The invoice includes any freight that is not billed yet.
 
 FIELD=VALUE arguments set fields of the invoice. Pass status=draft to create it without
 issuing it.`,

@@ -22,7 +22,7 @@ import { RecordChip } from "../../ui/RecordChip";
 import { StepBar } from "../../ui/StepBar";
 import { titleOf } from "../../ui/title";
 import { useDownload } from "../../ui/useDownload";
-import { textOf } from "../../ui/Value";
+import { formatMoney, textOf } from "../../ui/Value";
 import { CreditReturn, useCreditedLines } from "./CreditReturn";
 import { useChildren } from "./document";
 import { IssueDialog } from "./IssueWarnings";
@@ -30,7 +30,7 @@ import { PaymentDialog } from "./PaymentDialog";
 import { QuantitiesDialog } from "./QuantitiesDialog";
 import css from "./record.module.css";
 import { uncredited } from "./returns";
-import { type Action, needsLines, stepsOf } from "./steps";
+import { type Action, needsLines, stepsOf, unbilledFreight } from "./steps";
 
 const MoveCreditDialog = lazy(() => import("./MoveCreditDialog"));
 
@@ -137,6 +137,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
   const lacksPrice =
     fieldsNamed(lineEntity, ["unit_price"]).length > 0 && lines.some((line) => !line.unit_price && !line.amount);
   const lacksLines = (action: Action) => lines.length === 0 && needsLines(document.name, action);
+  const freight = unbilledFreight(item, invoices);
   const currentStepIndex = steps.findLastIndex((step) => step.state !== "open");
   return (
     <Stack gap="xs">
@@ -191,6 +192,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
           {String(item.approval_reason ?? "")}
         </Alert>
       )}
+      {freight && <Text size="sm">{i18n.t("Freight to invoice: {amount}", { amount: formatMoney(freight) })}</Text>}
       {toCredit?.map((line) => (
         <Text key={line.id} size="sm">
           {i18n.t("Left to credit: {n} × {what}", {
@@ -253,6 +255,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
           item={item}
           lines={lines}
           action={dialog}
+          unbilledFreight={dialog === "invoice" ? freight : undefined}
           onClose={() => setDialog(undefined)}
         />
       )}

@@ -113,6 +113,7 @@ interface Props {
   lines: Item[];
   action: QuantityAction;
   returned?: Item[]; // if item is a return, its lines to credit; lines are then those of the order's invoices
+  unbilledFreight?: Money; // added to the order since its last invoice
   onClose: () => void;
 }
 
@@ -123,7 +124,7 @@ const titleOfLine = (line: Item) =>
 
 // QuantitiesDialog asks how much of each line goes into the next document. An empty cell means none.
 // An invoice without lines is credited in full.
-export function QuantitiesDialog({ document, item, lines, action, returned, onClose }: Props) {
+export function QuantitiesDialog({ document, item, lines, action, returned, unbilledFreight, onClose }: Props) {
   const spec = specs[action];
   const targetEntity = useEntity(spec.creates);
   const navigate = useNavigate();
@@ -174,7 +175,8 @@ export function QuantitiesDialog({ document, item, lines, action, returned, onCl
     const lineQuantities = eligibleLines
       .map((line): [Item, string] => [line, parseNumber(quantityOf(line)) ?? "0"])
       .filter(([, n]) => (action === "return" ? Number(n) > 0 : Number(n) !== 0));
-    if (lineQuantities.length === 0 && lines.length > 0)
+    const onlyFreightIsLeft = unbilledFreight && lines.every((line) => remainingOf(line) === 0);
+    if (lineQuantities.length === 0 && lines.length > 0 && !onlyFreightIsLeft)
       return setErrorMessage(i18n.t("Enter a quantity for at least one line."));
     const [tooMany] = lineQuantities.find(([line, n]) => maximum && Number(n) > maximumOf(line)) ?? [];
     if (tooMany)
@@ -272,6 +274,9 @@ export function QuantitiesDialog({ document, item, lines, action, returned, onCl
                 ))}
               </Table.Tbody>
             </Table>
+          )}
+          {unbilledFreight && (
+            <Text>{i18n.t("Freight to invoice: {amount}", { amount: formatMoney(unbilledFreight) })}</Text>
           )}
           <SimpleGrid cols={2}>
             {fields.map((f) => (

@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { expect, test } from "vitest";
-import { needsLines, stepsOf } from "./steps";
+import { needsLines, stepsOf, unbilledFreight } from "./steps";
 
 i18n.loadAndActivate({ locale: "en", messages: {} });
 
@@ -58,4 +58,13 @@ test("a quote that was marked as accepted can be ordered once", () => {
   const actions = (orders?: object[]) =>
     stepsOf("quote", record({ status: "closed_accepted" }), orders?.map(record)).actions;
   expect([actions([]), actions([{}]), actions()]).toEqual([["order", "print"], ["print"], ["print"]]);
+});
+
+test("an invoiced order can be invoiced again for freight that was added", () => {
+  const eur = (amount: string) => ({ amount, currency: "EUR" });
+  const order = record({ status: "shipped", shipment_status: "all", invoice_status: "all", freight: eur("8.30") });
+  const invoices = (...amounts: string[]) => amounts.map((n) => record({ status: "issued", freight: eur(n) }));
+  expect(unbilledFreight(order, invoices("5.10"))).toEqual(eur("3.2"));
+  expect(stepsOf("order", order, invoices("5.10")).actions).toEqual(["invoice", "return"]);
+  expect(stepsOf("order", order, invoices("5.10", "3.20")).actions).toEqual(["return"]);
 });

@@ -24,7 +24,18 @@ export type Action =
 
 const stateOf = (status: unknown): Step["state"] => (status === "partly" ? "partly" : status ? "done" : "open");
 
-const isZero = (value: unknown) => Number((value as Money | undefined)?.amount ?? 0) === 0;
+const amountOf = (value: unknown) => Number((value as Money | undefined)?.amount ?? 0);
+
+const isZero = (value: unknown) => amountOf(value) === 0;
+
+// unbilledFreight returns the freight that was added to an order after it was invoiced, if any. It has the same rules as
+// crm/sales/freight.go.
+export function unbilledFreight(order: Item, invoices: Item[] = []): Money | undefined {
+  const active = invoices.filter((i) => i.status !== "void" && i.payment_status !== "credited");
+  if (active.length === 0 || active.some((i) => i.imported) || order.status === "invoiced") return undefined;
+  const rest = Number(active.reduce((sum, i) => sum - amountOf(i.freight), amountOf(order.freight)).toFixed(4));
+  return rest > 0 ? { ...(order.freight as Money), amount: String(rest) } : undefined;
+}
 
 // needsLines reports whether an action requires the document to have a line. An imported invoice may have only a total.
 export const needsLines = (entity: string, action: Action): boolean =>
@@ -76,7 +87,8 @@ export function stepsOf(
       if (status === "cancelled") return { steps: [draftStep, step(i18n.t("Canceled"), true)], actions: [] };
       const unconfirmed = ["draft", "open", "on_hold"].includes(status);
       const shippedState = stateOf(item.shipment_status);
-      const invoicedState = status === "invoiced" ? "done" : stateOf(item.invoice_status);
+      const lacksFreight = item.invoice_status === "all" && unbilledFreight(item, successors);
+      const invoicedState = status === "invoiced" ? "done" : lacksFreight ? "partly" : stateOf(item.invoice_status);
       const actions: Action[] = [];
       if (unconfirmed) actions.push("confirm");
       const released = !unconfirmed && item.approval !== "waiting";
