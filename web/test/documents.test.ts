@@ -108,3 +108,23 @@ test("an expired quote is accepted after a warning", async ({ page, create }) =>
   await dialog.getByRole("button", { name: "Accept and create order" }).click();
   await page.waitForURL("**/app/order/*");
 });
+
+test("a return is credited on an invoice that links only to the order's lines", async ({ cluster, page, create }) => {
+  const account = await create("account", { name: "Monthly Billing", territory, currency: "EUR" });
+  const product = await create("product", { code: "BAILER", name: "Bailer" });
+  const sold = { product, quantity: "2", unit_price: "10 EUR", tax_rate: "0" };
+  const order = await create("order", { account, order_date: "2025-12-01", status: "shipped" });
+  const order_line = await create("order_line", { order, ...sold });
+  const freight = { freight: "5 EUR", freight_tax_rate: "0" };
+  const invoice = await create("invoice", { account, invoice_date: "2025-12-02", ...freight });
+  await create("invoice_line", { invoice, order_line, ...sold });
+  await cluster.run("sydney", "record", "update", "invoice", invoice, "status=issued");
+  const return_order = await create("return_order", { order, return_date: "2025-12-03", status: "announced" });
+  await create("return_order_line", { return_order, product, quantity: "2" });
+  await page.goto(`/app/return_order/${return_order}`);
+  await button(page, "Mark as received").click();
+  await page.getByText("Left to credit: 2 × Bailer").waitFor();
+  await button(page, "Create credit note…").click();
+  await button(page, "Issue credit note").click();
+  await page.waitForURL("**/app/credit_note/*");
+});

@@ -33,7 +33,9 @@ export function CreditReturn({ item, lines, onClose }: Props) {
   const { data, error } = useQuery({
     queryKey: ["invoice lines of return", item.id],
     queryFn: async ({ signal }) => {
-      const filter = `invoice.order == "${order}" && invoice.status == "issued" && invoice.payment_status != "credited"`;
+      // An invoice for several orders links only to their lines, and an imported one may link only to its order.
+      const billsOrder = `order_line.order == "${order}" || order_line == null && invoice.order == "${order}"`;
+      const filter = `(${billsOrder}) && invoice.status == "issued" && invoice.payment_status != "credited"`;
       const { items } = await fetchPage("invoice_line", { filter, limit: 1000, expand: "*" }, signal);
       const numberOf = (line: Item) => (line.invoice as { title?: string }).title ?? "";
       return items
