@@ -465,6 +465,17 @@ func TestDocumentConversion_BillsFreightThatIsAddedLater(t *testing.T) {
 	fx.want("invoice/c", "payment_status=credited")
 }
 
+// Freight that the seller keeps is not a rounding difference, however small it is.
+func TestDocumentConversion_CreditsWithoutFreight(t *testing.T) {
+	fx := newOrder(t)
+	fx.edit("order/o", "freight=0.05 EUR")
+	fx.must(fx.convert("order/o", "invoice/a", sales.DocumentConversion{}))
+	noFreight := sales.DocumentConversion{Overrides: []crm.Input{{Field: 27}}}
+	fx.must(fx.convert("invoice/a", "credit_note/a", noFreight, "1=1"))
+	fx.must(fx.convert("invoice/a", "credit_note/b", noFreight))
+	fx.want("invoice/a", "balance=0.05 EUR")
+}
+
 // Despite rounding, an invoice's credit notes add up to its total. An order's invoices have no rounding line, and
 // differ from its total only by their rounding.
 func TestDocumentConversion_PartsAddUpToTotal(t *testing.T) {

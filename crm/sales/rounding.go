@@ -14,15 +14,18 @@ import (
 const maxRoundingAttempts = 100
 
 // adjustRounding adds a rounding line to the last credit note of an invoice. Each credit note is rounded separately,
-// but together they must settle the invoice. It adds nothing if a user changed a price or a discount, because that
-// difference is intentional. An invoice gets no such line: it bills its own lines and their tax, and so the invoices of
-// an order can differ from its total by their rounding.
+// but together they must settle the invoice. It adds nothing if a user changed a price or a discount, or kept the
+// freight, because that difference is intentional. An invoice gets no such line: it bills its own lines and their tax,
+// and so the invoices of an order can differ from its total by their rounding.
 func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
 	total := c.source.Row(c.From).Value(field.Total)
 	if c.Target != "credit_note" || !c.isLast || len(c.earlierDocs) == 0 || total.IsNull() {
 		return ops, nil
 	}
-	if !c.sameTerms(ops[0].Draft()) {
+	hasFreight := func(r *crm.Record) bool { return c.target.Row(r).Value(field.Freight).Int() != 0 }
+	refundsFreight := hasFreight(ops[0].Draft()) || slices.ContainsFunc(c.earlierDocs, hasFreight)
+	keepsFreight := c.source.Row(c.From).Value(field.Freight).Int() != 0 && !refundsFreight
+	if keepsFreight || !c.sameTerms(ops[0].Draft()) {
 		return ops, nil
 	}
 	want := total

@@ -125,6 +125,9 @@ test("a return is credited on an invoice that links only to the order's lines", 
   await button(page, "Mark as received").click();
   await page.getByText("Left to credit: 2 × Bailer").waitFor();
   await button(page, "Create credit note…").click();
+  expect(await page.getByLabel("Also refund the freight").isChecked()).toBe(false);
   await button(page, "Issue credit note").click();
   await page.waitForURL("**/app/credit_note/*");
+  const { balance } = await (await page.request.get(`/api/v1/invoice/${invoice}`)).json();
+  expect(balance).toEqual({ amount: "5.00", currency: "EUR" });
 });

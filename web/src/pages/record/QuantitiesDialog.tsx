@@ -26,7 +26,7 @@ import { colon, fieldsNamed } from "../../ui/labels";
 import { formatMoney } from "../../ui/Value";
 import { IssueWarnings, useIssueWarnings } from "./IssueWarnings";
 import { PaymentDialog } from "./PaymentDialog";
-import { returnable, spread } from "./returns";
+import { invoiceOf, returnable, spread } from "./returns";
 import type { Action } from "./steps";
 
 // QuantityAction is an action that can apply to part of each line's quantity.
@@ -53,8 +53,6 @@ const creditedQuantity = (line: Item, creditLines: Item[]) =>
   creditLines
     .filter((c) => (c.invoice_line as { id: string } | undefined)?.id === line.id)
     .reduce((sum, c) => sum + toNumber(c.quantity), 0);
-
-const invoiceOf = (line: Item) => line.invoice as { id: string; title?: string };
 
 // useEarlierLines fetches the lines of the credit notes of invoices, or of the returns of an order, except void and
 // canceled ones.
@@ -113,6 +111,7 @@ interface Props {
   lines: Item[];
   action: QuantityAction;
   returned?: Item[]; // if item is a return, its lines to credit; lines are then those of the order's invoices
+  refundableFreight?: Record<string, Money>; // for a return, by invoice ID
   unbilledFreight?: Money; // added to the order since its last invoice
   onClose: () => void;
 }
@@ -124,7 +123,8 @@ const titleOfLine = (line: Item) =>
 
 // QuantitiesDialog asks how much of each line goes into the next document. An empty cell means none.
 // An invoice without lines is credited in full.
-export function QuantitiesDialog({ document, item, lines, action, returned, unbilledFreight, onClose }: Props) {
+export function QuantitiesDialog(props: Props) {
+  const { document, item, lines, action, returned, refundableFreight = {}, unbilledFreight, onClose } = props;
   const spec = specs[action];
   const targetEntity = useEntity(spec.creates);
   const navigate = useNavigate();
@@ -145,6 +145,7 @@ export function QuantitiesDialog({ document, item, lines, action, returned, unbi
     [spec.dateField]: toInputValue(dateField, toDateTimeLocal(new Date()).slice(0, 10)),
   }));
   const [shippedOnly, setShippedOnly] = useState(false);
+  const [refundsFreight, setRefundsFreight] = useState<Record<string, boolean>>({}); // by invoice ID
   const [id] = useState(newID);
   const [saving, setSaving] = useState(false);
   const [errors, setErrors] = useState<FieldErrors>({});
@@ -198,12 +199,14 @@ export function QuantitiesDialog({ document, item, lines, action, returned, unbi
         const route = action === "credit" ? "/invoice/{id}/credit" : (`/order/{id}/${action}` as const);
         const convert = (source: string) => {
           const portions = lineQuantities.filter(([line]) => sourceOf(line) === source);
+          const freight = refundableFreight[source];
           const body = {
             lines: shippedOnly ? undefined : Object.fromEntries(portions.map(([line, n]) => [line.id, n])),
             fields: {
               ...extraFields,
               ...(mode === "draft" && { status: "draft" }),
               ...(returned && { return_order: item.id }),
+              ...(freight && { freight: refundsFreight[source] ? freight : null }),
             },
             ...(action === "invoice" && { shipped: shippedOnly }),
           };
@@ -275,6 +278,22 @@ export function QuantitiesDialog({ document, item, lines, action, returned, unbi
               </Table.Tbody>
             </Table>
           )}
+          {Object.entries(refundableFreight).map(([invoice, freight]) => {
+            const line = lines.find((l) => sourceOf(l) === invoice && Number(parseNumber(quantityOf(l)) ?? 0) !== 0);
+            return (
+              line && (
+                <Checkbox
+                  key={invoice}
+                  label={i18n.t("Also refund the freight of {invoice} ({amount})", {
+                    invoice: invoiceOf(line).title ?? "",
+                    amount: formatMoney(freight),
+                  })}
+                  checked={refundsFreight[invoice] ?? false}
+                  onChange={(e) => setRefundsFreight({ ...refundsFreight, [invoice]: e.currentTarget.checked })}
+                />
+              )
+            );
+          })}
           {unbilledFreight && (
             <Text>{i18n.t("Freight to invoice: {amount}", { amount: formatMoney(unbilledFreight) })}</Text>
           )}

@@ -2,6 +2,8 @@ import type { Item } from "../../api/types";
 
 export const productOf = (line: Item) => (line.product as { id: string } | undefined)?.id;
 
+export const invoiceOf = (item: Item) => item.invoice as { id: string; title?: string };
+
 const round = (n: number) => Number(n.toFixed(9));
 
 // spread assigns the quantities of return lines to a document's lines of the same products, in order and up to each
