@@ -105,7 +105,10 @@ export function ProductCell({ label, text, cell, error, onText, onChoose, onCode
             const input = e.currentTarget;
             const typed = input.value.trim();
             runLookup(async () => {
-              const [byCode, found] = await Promise.all([findByCode(typed), findProducts(typed || "-").catch(() => [])]);
+              const [byCode, found] = await Promise.all([
+                findByCode(typed),
+                findProducts(typed || "-").catch(() => []),
+              ]);
               if (!input.isConnected || input.value.trim() !== typed) return;
               const product = byCode ?? found[0]; // the search can rank a longer code or a name above the exact code
               if (product) choose(product);
