@@ -317,11 +317,13 @@ func TestErase_FindsThePersonalAccountsThatSheHasLeft(t *testing.T) {
 	tm.create("account/own name=Ann~Torvik description=Wheelchair", "account/twin name=Annie~Torvik description=Wheelchair",
 		"account/family name=Torviks description=Shared", "contact/bo first_name=Bo last_name=Torvik account=family",
 		"contact/ann first_name=Ann last_name=Torvik email=ann@home.example account=own",
-		"contact/twin first_name=Annie last_name=Torvik account=twin")
+		"contact/twin first_name=Annie last_name=Torvik account=twin",
+		"order/1 account=own contact=ann order_date=2026-01-04", "account/namesake name=Ann~Torvik description=Other")
 	tm.merge("contact/twin", "contact/ann")
+	tm.create("contact/ann account=namesake") // a mistake
 	tm.create("contact/ann account=family")
 	tm.erase("ann@home.example")
-	tm.want(map[string]string{"account/family.description": "Shared"})
+	tm.want(map[string]string{"account/family.description": "Shared", "account/namesake.description": "Other"})
 	if got := tm.entitiesContaining("Wheelchair"); got != nil {
 		t.Errorf("her accounts remain in %v", got)
 	}

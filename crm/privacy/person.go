@@ -234,7 +234,7 @@ func (p *Person) addPersonalAccounts(v Records) error {
 }
 
 // personalAccountsOf returns the personal accounts of a contact and of those merged into it. An account that the contact
-// has left counts only if it still has their name.
+// has left counts only if it still has their name and one of their documents, because it may be a namesake's.
 func personalAccountsOf(v Records, contact crm.Row) (accounts []*crm.Record, _ error) {
 	merged, mergedErr := v.mergedInto(contact.Record)
 	history, historyErr := v.History(contact.Record)
@@ -250,11 +250,35 @@ func personalAccountsOf(v Records, contact crm.Row) (accounts []*crm.Record, _ e
 		if account.Record == nil || account.Record.Merged() {
 			continue
 		}
-		if isEarlier := i > len(merged); derive.IsNamedAfter(account, contact) || !isEarlier && derive.IsPersonalAccount(account, row) {
+		isOwn := derive.IsNamedAfter(account, contact)
+		if isEarlier := i > len(merged); !isEarlier {
+			isOwn = isOwn || derive.IsPersonalAccount(account, row)
+		} else if isOwn {
+			if isOwn, err = hasDocumentIn(v, contact.Record.ID, account.Record.ID); err != nil {
+				return nil, err
+			}
+		}
+		if isOwn {
 			accounts = append(accounts, account.Record)
 		}
 	}
 	return accounts, nil
+}
+
+// hasDocumentIn reports whether a deal or a sales document of an account names a contact.
+func hasDocumentIn(v Records, contact, account crm.RecordID) (bool, error) {
+	for _, e := range v.Schema().Entities {
+		f := e.Field(field.Contact)
+		if f == nil || f.Target != "contact" || !hasAmounts(e) {
+			continue
+		}
+		for r, err := range v.linking(e, f, contact) {
+			if err != nil || e.Row(r).Link(field.Account) == account {
+				return err == nil, err
+			}
+		}
+	}
+	return false, nil
 }
 
 // addMerged adds the tombstones of the records that were merged into the person's.
