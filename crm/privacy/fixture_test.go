@@ -250,16 +250,24 @@ func (tm *testMaster) merge(name, into string) {
 // wantExported checks that the export of the person who matches text has the values.
 func (tm *testMaster) wantExported(text string, values ...string) {
 	tm.Helper()
+	got := tm.export(text)
+	for _, value := range values {
+		if !strings.Contains(got, value) {
+			tm.Errorf("the export lacks %q: %s", value, got)
+		}
+	}
+}
+
+// export returns the exported records of the person who matches text.
+func (tm *testMaster) export(text string) (records string) {
+	tm.Helper()
 	person := tm.identify(text)
 	tm.view(func(v privacy.Records) {
 		data, err := person.Search(v, privacy.SearchOptions{})
 		tm.must(err)
 		export, err := data.Export(v.View.(*store.Reader))
 		tm.must(err)
-		for _, value := range values {
-			if got := fmt.Sprint(export.Records); !strings.Contains(got, value) {
-				tm.Errorf("the export lacks %q: %s", value, got)
-			}
-		}
+		records = fmt.Sprint(export.Records)
 	})
+	return records
 }

@@ -345,14 +345,18 @@ func TestErase_OffersAndExportsACustomRecordWithAPrice(t *testing.T) {
 			{ID: crm.FirstField, Name: "name", Label: "Name", Kind: crm.Text},
 			{ID: crm.FirstField + 1, Name: "client", Label: "Client", Kind: crm.Link, Target: "contact", Indexed: true},
 			{ID: crm.FirstField + 2, Name: "price", Label: "Price", Kind: crm.Decimal, Money: true},
+			{ID: crm.FirstField + 3, Name: "referrer", Label: "Referrer", Kind: crm.Link, Target: "contact", Indexed: true},
 		}}
 	tm.commit(crm.Request{Actor: "setup", Intent: "catalog.install", Ops: crm.MetadataOps(contract)})
-	tm.create("contract/1 name=Wheelchair client=ann")
+	tm.create("contract/1 name=Wheelchair client=ann", "contract/2 name=Crutches client=joann referrer=ann")
+	if got := tm.export("ann@acme.example"); strings.Contains(got, "Crutches") {
+		t.Errorf("the export has another customer's contract: %s", got)
+	}
 	tm.wantExported("ann@acme.example", "Wheelchair")
 	person, selected := tm.identify("ann@acme.example"), map[string]bool{}
 	for _, s := range tm.plan(person, nil).Steps {
 		for _, m := range s.Matches {
-			selected[privacy.SelectionKey(m.ID)] = s.Entity.Name == "contract"
+			selected[privacy.SelectionKey(m.ID)] = s.Record.ID == idOf("contract/1")
 		}
 	}
 	tm.erasePerson(person, selected)

@@ -308,12 +308,13 @@ func (s *search) addLinked(r crm.Row, f *crm.Field, target *Item) error {
 	return nil
 }
 
-// offerLinked offers a record of a custom entity. If it links to the person and to nobody else's account, it is also exported.
+// offerLinked offers a record of a custom entity. If it links to the person and to no other customer, it is also exported.
 func (s *search) offerLinked(r crm.Row, target *Item) {
 	s.offer(r, disclosure.Linked, mention.Match{})
 	isPrivate := target.Relation == disclosure.Self && !slices.Contains(s.opts.Excluded, r.Subject())
 	for _, f := range r.Entity.Fields {
-		isPrivate = isPrivate && (f.Target != "account" || !r.Has(f.Name) || s.person.has(s.view.link(r, f.Name)))
+		isCustomer := f.Target == "account" || slices.Contains(personEntities, f.Target)
+		isPrivate = isPrivate && (!isCustomer || !r.Has(f.Name) || s.person.has(s.view.link(r, f.Name)))
 	}
 	s.mentions = append(s.mentions, Item{Row: r, isExported: isPrivate})
 }
