@@ -13,6 +13,9 @@ const FieldErasureStatus FieldID = 7
 // stamp of each element says up to which revision that field's history is erased.
 const FieldCleaned FieldID = 11
 
+// IntentErase is the intent of the edits that the masters make for an erasure. Validation rules do not apply to them.
+const IntentErase = "person.erase"
+
 // IntentRedact is the intent of the edits with which the masters remove mentions of an erased person. Their values are
 // stored as they are, whatever the record's state and rules.
 const IntentRedact = "person.clean"

@@ -19,8 +19,8 @@ const (
 // exemptIntents lists the edits for which no hook runs. A caller cannot choose an intent.
 var exemptIntents = []string{
 	"undo", "mass.undo", // they also revert what hooks did, unlike the undo of an import
-	"recovery.confirm",          // like the apply of a review item, it repeats an edit that already has the output of the hooks
-	"person.erase", "retention", // a plug-in must not prevent an erasure or copy its data
+	"recovery.confirm",           // like the apply of a review item, it repeats an edit that already has the output of the hooks
+	crm.IntentErase, "retention", // a plug-in must not prevent an erasure or copy its data
 }
 
 func isExempt(c app.Caller, intent string) bool {

@@ -68,9 +68,11 @@ func (x Erasure) Edits(p *Plan) (out []crm.Request) {
 		for _, ops := range crm.PackEdits(redactions) {
 			out = append(out, crm.Request{Actor: "cluster", Intent: crm.IntentRedact, Ops: ops})
 		}
+		// A redaction skips a record that has been moved, and an erased case cannot be continued after a crash.
+		out = append(out, x.continuationEdits(batch)...)
 		out = append(out, Edit(x.part(listed)))
 	}
-	return append(out, x.continuationEdits(p)...) // last, because a rule can reject them
+	return out
 }
 
 const maxRedactionBytes = crm.MaxMutation * 15 / 16
@@ -150,7 +152,7 @@ func erasureOp(kind crm.OpKind, id crm.RecordID, values map[crm.FieldID]crm.Valu
 
 // Edit returns an edit that the masters make for an erasure.
 func Edit(ops ...crm.Op) crm.Request {
-	return crm.Request{Actor: "cluster", Intent: "person.erase", Ops: ops}
+	return crm.Request{Actor: "cluster", Intent: crm.IntentErase, Ops: ops}
 }
 
 func partsOf(v Records, erasure crm.RecordID) (parts []*crm.Record, err error) {

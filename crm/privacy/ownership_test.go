@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -188,7 +189,7 @@ func TestErase_KeepsOnlyWhatAnInvoiceNeeds(t *testing.T) {
 	})
 }
 
-func TestErase_ClosesASharedCaseAndRemovesQuotes(t *testing.T) {
+func TestErase_ContinuesASharedCaseAndRemovesQuotes(t *testing.T) {
 	tm := newCompany(t)
 	email := func(name, sender, subject string, lines ...string) string {
 		return "activity/" + name + at + "kind=email direction=in case=1 sender=" + sender + "@acme.example contact=" + sender +
@@ -219,7 +220,7 @@ func TestErase_ClosesASharedCaseAndRemovesQuotes(t *testing.T) {
 	}
 	tm.erase("ann@acme.example")
 	tm.want(map[string]string{
-		"case/1.status": "closed", "case/1.contact": "", "case/1.priority": "",
+		"case/1.subject": "", "case/1.contact": "", "case/1.priority": "",
 		"activity/inline.body":    "(erased) wrote:\n> (erased)\nMine too.\n>\n> (erased)",
 		"activity/outlook.body":   "The cooler is dead.\n\nFrom: (erased)\nSubject: (erased)\n\n(erased)",
 		"activity/inline.subject": "RE: (erased) [CS-1]",
@@ -362,5 +363,22 @@ func TestErase_OffersAndExportsACustomRecordWithAPrice(t *testing.T) {
 	tm.erasePerson(person, selected)
 	if got := tm.entitiesContaining("Wheelchair"); got != nil {
 		t.Errorf("the selected contract remains in %v", got)
+	}
+}
+
+func TestErase_ContinuesASharedCaseDespiteARuleAndACrash(t *testing.T) {
+	for done := range 4 {
+		tm := newCompany(t)
+		tm.create("case/1 subject=Asthma contact=ann",
+			"activity/other"+at+"kind=email direction=in case=1 sender=joann@acme.example contact=joann body=Ask~Ann~Torvik")
+		tm.create("rule/reason name=reason entity=case kind=validation expression=reason~!=~null message=no active=true")
+		person := tm.identify("ann@acme.example")
+		x := privacy.Erasure{ID: tm.newID(), Now: func() time.Time { return tm.now }, NewID: tm.newID, Timeline: 1}
+		for _, edit := range x.Edits(tm.plan(person, nil))[:done] { // the redaction, the new case and the erasure
+			tm.commit(edit)
+		}
+		tm.erasePerson(person, nil)
+		tm.want(map[string]string{"activity/other.body": "Ask (erased)", "case/1.subject": "",
+			"activity/other.case": crm.LinkValue(idOf("case/1").Derive("continuation")).String()})
 	}
 }

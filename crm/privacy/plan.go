@@ -29,6 +29,8 @@ type Step struct {
 	Outcome Outcome
 	Reason  string    // why the record is retained
 	Until   time.Time // end of the retention period; zero if unknown or indefinite
+
+	continuation []crm.Op // see Data.continueCase
 }
 
 // A Plan describes the erasure of a person.
@@ -38,8 +40,7 @@ type Plan struct {
 	RetainedUntil time.Time // when the last retention hold expires; zero if there is none
 	Unsearched    int       // see Data.Unsearched
 
-	matcher       *mention.Matcher
-	continuations []crm.Op // see Data.continueCase
+	matcher *mention.Matcher
 }
 
 // closedStatuses lists, by entity, the statuses that do not block an erasure.
@@ -89,10 +90,10 @@ func PlanErasure(d *Data, now time.Time) (*Plan, error) {
 			s.Outcome = Cleaned
 		}
 		if reason := blockReason(i); reason != "" {
-			if ops, err := d.continueCase(s); err != nil {
+			if s.continuation, err = d.continueCase(s); err != nil {
 				return nil, err
-			} else if ops != nil {
-				plan.continuations, reason = append(plan.continuations, ops...), sharedCaseReason
+			} else if s.continuation != nil {
+				reason = sharedCaseReason
 			}
 			plan.Blockers = append(plan.Blockers, Step{Item: i, Outcome: Kept, Reason: reason})
 		}

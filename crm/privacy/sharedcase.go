@@ -42,6 +42,12 @@ func (d *Data) continueCase(s Step) ([]crm.Op, error) {
 	if !first.Exists() {
 		return nil, nil
 	}
+	switch next, err := d.view.Record(s.Entity.ID, id); {
+	case err != nil || next != nil && (next.Deleted || next.Erased()):
+		return nil, err
+	case next != nil: // an interrupted erasure has created it
+		return moves, nil
+	}
 	values, err := d.continuationValues(s.Row, counterpart(first))
 	return slices.Insert(moves, 0, crm.Op{Kind: crm.OpCreate, Entity: s.Entity.ID, Record: id, Cells: inputsOf(values)}), err
 }
@@ -88,17 +94,19 @@ func (d *Data) continuationValues(old crm.Row, address crm.Value) (map[crm.Field
 	return values, nil
 }
 
-// continuationEdits returns the edits that continue the shared cases of a plan.
-func (x Erasure) continuationEdits(p *Plan) (out []crm.Request) {
+// continuationEdits returns the edits that continue the shared cases among the steps.
+func (x Erasure) continuationEdits(steps []Step) (out []crm.Request) {
 	var groups [][]crm.Op
-	for _, op := range p.continuations {
-		if op.Kind == crm.OpPatch {
-			op.BaseVersion.Timeline = x.Timeline
+	for _, s := range steps {
+		for _, op := range s.continuation {
+			if op.Kind == crm.OpPatch {
+				op.BaseVersion.Timeline = x.Timeline
+			}
+			groups = append(groups, []crm.Op{op})
 		}
-		groups = append(groups, []crm.Op{op})
 	}
 	for _, ops := range crm.PackEdits(groups) {
-		out = append(out, crm.Request{Actor: "cluster", Intent: "case.create", Ops: ops})
+		out = append(out, Edit(ops...))
 	}
 	return out
 }

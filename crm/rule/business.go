@@ -228,7 +228,8 @@ func (b Business) Validate(d *decide.Draft) error {
 		return err
 	}
 	rules := ruleSetOf(d.Schema())
-	if len(rules) == 0 {
+	isErasure := d.AtMaster() && d.Mutation().Actor == "cluster" && d.Mutation().Intent == crm.IntentErase
+	if len(rules) == 0 || isErasure {
 		return nil
 	}
 	for was, now := range d.Changes() {
