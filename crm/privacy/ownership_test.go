@@ -382,3 +382,18 @@ func TestErase_ContinuesASharedCaseDespiteARuleAndACrash(t *testing.T) {
 			"activity/other.case": crm.LinkValue(idOf("case/1").Derive("continuation")).String()})
 	}
 }
+
+func TestErase_LeavesAStrangerTheirEmailInHerCase(t *testing.T) {
+	tm := newCompany(t)
+	const received = at + "kind=email direction=in case=1 "
+	tm.create("case/1 subject=Cooler contact=ann requester_email=a@home.example",
+		"activity/request"+received+"sender=a@home.example body=Asthma",
+		"activity/bounce"+received+"sender=daemon@mail.example automatic=bounce body=Undelivered",
+		"activity/maker"+received+"sender=rma@maker.example third_party=true body=Margin")
+	if got := tm.export("ann@acme.example"); strings.Contains(got, "Margin") || !strings.Contains(got, "Asthma") {
+		t.Errorf("got the export %s, want her request without the supplier's email", got)
+	}
+	tm.erase("ann@acme.example")
+	tm.want(map[string]string{"activity/maker.body": "Margin", "activity/request.body": "", "activity/bounce.body": "",
+		"case/1.status": "closed", "case/1.contact": ""})
+}

@@ -300,10 +300,7 @@ func (s *search) addLinked(r crm.Row, f *crm.Field, target *Item) error {
 	case isCustom && f.Name != r.Entity.Parent:
 		s.offerLinked(r, target)
 	default:
-		if other, err := s.isFromOtherPerson(r); other || err != nil {
-			return err
-		}
-		s.add(r, disclosure.Related)
+		return s.addUnlessFromOther(r)
 	}
 	return nil
 }
@@ -319,18 +316,41 @@ func (s *search) offerLinked(r crm.Row, target *Item) {
 	s.mentions = append(s.mentions, Item{Row: r, isExported: isPrivate})
 }
 
-// isFromOtherPerson reports whether r is an email that another contact or lead wrote.
-func (s *search) isFromOtherPerson(r crm.Row) (bool, error) {
-	sender := r.Value(field.Sender)
-	if _, own := s.person.Matcher.Value(sender); own || sender.IsNull() || trimmedText(r, field.Direction) != "in" {
-		return false, nil
+// addUnlessFromOther adds a record that links to one of the person's, unless it is an email that someone else wrote. An
+// email from an unknown address is offered, because the address may be theirs.
+func (s *search) addUnlessFromOther(r crm.Row) error {
+	author := r.Value(field.Sender)
+	if counterpart(r).Kind() == crm.Email {
+		author = counterpart(r)
+	}
+	_, isOwn := s.person.Matcher.Value(author)
+	if isOwn || author.Kind() != crm.Email || trimmedText(r, field.Direction) != "in" || r.Text(field.Automatic) == "bounce" {
+		s.add(r, disclosure.Related)
+		return nil
 	}
 	for _, name := range personEntities {
-		if found, err := crm.WithEmail(s.view, s.view.Schema().Entity(name), sender.Str()); found != nil || err != nil {
-			return err == nil, err
+		if found, err := crm.WithEmail(s.view, s.view.Schema().Entity(name), author.Str()); found != nil || err != nil {
+			return err
 		}
 	}
-	return false, nil
+	isOwn, err := s.isSentForPerson(r, author.Str())
+	if isOwn {
+		s.add(r, disclosure.Related)
+	} else {
+		s.offer(r, disclosure.Linked, mention.Match{})
+	}
+	return err
+}
+
+// isSentForPerson reports whether an email from an address that no customer has is the person's anyway: it was filed under
+// their contact, their case was requested from that address, or a user wrote it, as when forwarding their request.
+func (s *search) isSentForPerson(email crm.Row, address string) (bool, error) {
+	isFiled := s.person.has(s.view.link(email, field.Contact)) && !email.Cell(field.Contact).Stamp.Derived()
+	c, caseErr := s.view.load(s.view.link(email, field.Case))
+	isTheirCase := s.person.has(s.view.link(c, field.Contact)) || s.person.has(s.view.link(c, field.Lead))
+	isRequester := isTheirCase && strings.EqualFold(c.Text(field.RequesterEmail), address)
+	users, err := crm.WithEmail(s.view, s.view.Schema().Entity("user"), address)
+	return isFiled && !email.Value(field.ThirdParty).Bool() || isRequester || users != nil, cmp.Or(caseErr, err)
 }
 
 // addUnsearchedFiles counts the files that could not be searched. It offers those that are attached to a record that
