@@ -579,3 +579,21 @@ func TestSupport_UnmergeTakesTheFilesBack(t *testing.T) {
 	wantFiles(kept, 0)
 	wantFiles(merged, 1)
 }
+
+func TestSupport_MergeKeepsBothRequests(t *testing.T) {
+	n := servertest.NewStandalone(t)
+	contact := n.Create(t, "contact", api.Fields{"last_name": "Roy"})
+	newCase := func(description string) string {
+		return n.Create(t, "case", api.Fields{"subject": "Leak", "contact": contact, "description": description})
+	}
+	kept, emailed, entered := newCase("It drips"), newCase("It is loud"), newCase("Send a new seal")
+	n.Create(t, "activity", api.Fields{"kind": "email", "case": emailed, "body": "It is loud", "at": "2026-01-05T10:00:00Z"})
+	for _, id := range []string{emailed, entered} {
+		_, err := n.Client.Duplicates().Merge(t.Context(), "case", id, kept, nil, servertest.WaitCommitted)
+		must(t, err)
+	}
+	n.WantColumn(t, "case", "", "description", "It drips\n\nSend a new seal")
+	_, err := n.Client.Records().Restore(t.Context(), "case", entered, servertest.WaitCommitted)
+	must(t, err)
+	n.WantColumn(t, "case", "", "description", "It drips", "Send a new seal")
+}

@@ -204,6 +204,33 @@ func sameRequester(rd *app.Reader, a, b crm.Row) (bool, error) {
 	return known.HasEmail(cmp.Or(lead.Text(field.Email), b.Text(field.RequesterEmail))), cmp.Or(knownErr, err)
 }
 
+// keepBothRequests makes the patch of a surviving case append the description that the merge would discard, unless an
+// email in the conversation has it. A request from the portal or a form is shown to its customer nowhere else.
+func keepBothRequests(rd *app.Reader, patch *crm.Op, source, survivor crm.Row) error {
+	if source.Entity.Name != "case" || !source.Has(field.Description) || !survivor.Has(field.Description) {
+		return nil
+	}
+	f, kept, dropped := source.Field(field.Description), survivor, source
+	isDescription := func(c crm.Input) bool { return c.Field == f.ID }
+	if slices.ContainsFunc(patch.Cells, isDescription) {
+		kept, dropped = source, survivor
+	}
+	text := strings.TrimSpace(dropped.Text(f.Name))
+	if strings.Contains(kept.Text(f.Name), text) {
+		return nil
+	}
+	if e := rd.Schema().Entity("activity"); e != nil && e.Field(field.Case) != nil {
+		for r, err := range rd.Children(crm.Child{Entity: e, Field: e.Field(field.Case)}, dropped.Record.ID) {
+			if err != nil || e.Row(r).Text(field.Kind) == "email" && strings.Contains(e.Row(r).Text(field.Body), text) {
+				return err
+			}
+		}
+	}
+	both := crm.TextValue(kept.Text(f.Name) + "\n\n" + text)
+	patch.Cells = append(slices.DeleteFunc(patch.Cells, isDescription), crm.Input{Field: f.ID, Value: both})
+	return nil
+}
+
 // Merge merges a record into another, and returns the survivor.
 func Merge(ctx context.Context, c *app.Call, in Input[api.MergeRequest]) (app.Written, error) {
 	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
@@ -223,6 +250,9 @@ func Merge(ctx context.Context, c *app.Call, in Input[api.MergeRequest]) (app.Wr
 				return app.WithParam("take", err)
 			}
 			patch.Cells = append(patch.Cells, crm.Input{Field: f.ID, Value: source.Value(f.ID)})
+		}
+		if err := keepBothRequests(rd, &patch, rd.Row(source), rd.Row(survivor)); err != nil {
+			return err
 		}
 		if len(patch.Cells) > 0 {
 			ed.Ops = append(ed.Ops, patch)

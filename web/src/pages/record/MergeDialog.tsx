@@ -39,6 +39,7 @@ export function MergeDialog({ entity, item, title, onClose }: Props) {
           f.kind !== "choices" &&
           f.kind !== "encrypted" &&
           f.policy !== "strictest" &&
+          (entity.name !== "case" || f.name !== "description") && // the server keeps both
           formatValue(duplicate, f) !== "" &&
           formatValue(item, f) !== "" &&
           formatValue(duplicate, f) !== formatValue(item, f),
