@@ -597,3 +597,31 @@ func TestSupport_MergeKeepsBothRequests(t *testing.T) {
 	must(t, err)
 	n.WantColumn(t, "case", "", "description", "It drips", "Send a new seal")
 }
+
+func TestSupport_MergedCustomerSeesBothPersonalAccounts(t *testing.T) {
+	t.Parallel()
+	_, branch := servertest.NewPair(t)
+	newCustomer := func(first, accountName string) (contact, order string) {
+		account := branch.Create(t, "account", api.Fields{"name": accountName})
+		contact = branch.Create(t, "contact", api.Fields{"first_name": first, "last_name": "Roy", "email": first + "@a.test", "account": account})
+		return contact, branch.Create(t, "order", api.Fields{
+			"account": account, "contact": contact, "order_date": "2026-01-05", "status": "confirmed", "currency": "EUR",
+		})
+	}
+	kept, keptOrder := newCustomer("Eva", "Eva Roy")
+	twin, twinOrder := newCustomer("Genevieve", "Genevieve Roy")
+	employee, employerOrder := newCustomer("Ginette", "Acme")
+	for _, id := range []string{twin, employee} {
+		_, err := branch.Client.Duplicates().Merge(t.Context(), "contact", id, kept, nil, servertest.WaitCommitted)
+		must(t, err)
+	}
+	invitation, err := branch.Client.Customers().Invite(t.Context(), kept)
+	must(t, err)
+	eva := newCaseVisitor(t, branch).signIn(invitation.URL)
+	eva.portal("GET", "order/"+keptOrder, "", 200)
+	eva.portal("GET", "order/"+twinOrder, "", 200)
+	eva.portal("GET", "order/"+employerOrder, "", 404)
+	_, err = branch.Client.Records().Restore(t.Context(), "contact", twin, servertest.WaitCommitted)
+	must(t, err)
+	eva.portal("GET", "order/"+twinOrder, "", 404)
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/dedupe"
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
@@ -27,7 +28,10 @@ func ContactOf(actor string) (contact crm.RecordID, ok bool) {
 }
 
 // A customerIdentity identifies a customer actor by contact and account.
-type customerIdentity struct{ contact, account crm.RecordID }
+type customerIdentity struct {
+	contact, account crm.RecordID
+	otherAccounts    []crm.RecordID // see [mergedAccounts]
+}
 
 // loadCustomer looks up the actor's contact record and returns the customer role, or no roles if the
 // contact no longer exists.
@@ -44,7 +48,58 @@ func (s *Scope) loadCustomer() ([]string, error) {
 	s.customerIdentity = &customerIdentity{contact: r.ID}
 	s.customerIdentity.account = e.Row(r).Link(field.Account)
 	s.changedRev = r.Stamp.Rev
+	if s.otherAccounts, err = mergedAccounts(s.view, e.Row(r)); err != nil {
+		return nil, err
+	}
 	return []string{Customer}, nil
+}
+
+// mergedAccounts returns the personal accounts that merges of contacts into this one have left without a contact. A merge
+// of the accounts would outlast the undo of a wrong merge, and leave two people with each other's invoices.
+func mergedAccounts(v crm.View, contact crm.Row) (accounts []crm.RecordID, _ error) {
+	link, marker := contact.Field(field.Account), contact.Field(field.PersonalAccount)
+	if link == nil || marker == nil {
+		return nil, nil
+	}
+	survivors := []crm.RecordID{contact.Record.ID}
+	for i := 0; i < len(survivors); i++ { // the body appends to survivors
+		for m, err := range crm.MergesInto(v, contact.Entity.Ref(survivors[i])) {
+			if err != nil {
+				return nil, err
+			}
+			source, parseErr := crm.ParseRecordID(m.Value(crm.MergeRecord).Str())
+			if parseErr != nil || m.MergeUndoneRev() != 0 || slices.Contains(survivors, source) {
+				continue
+			}
+			survivors = append(survivors, source)
+			for _, offset := range []crm.FieldID{crm.MergedCellsOffset, crm.PriorCellsOffset} {
+				id := m.Value(link.ID + offset).Link()
+				if ok, err := isLeftAccount(v, contact, id, m.Value(marker.ID+offset).Str()); err != nil {
+					return nil, err
+				} else if ok {
+					accounts = append(accounts, id)
+				}
+			}
+		}
+	}
+	return accounts, nil
+}
+
+// isLeftAccount reports whether an account has no contact, and either the contact's name or the ID personal.
+func isLeftAccount(v crm.View, contact crm.Row, id crm.RecordID, personal string) (bool, error) {
+	e := v.Schema().Entity("account")
+	if e == nil || id.IsZero() {
+		return false, nil
+	}
+	account, err := v.Record(e.ID, id)
+	if account == nil || account.Deleted || err != nil {
+		return false, err
+	}
+	for _, err := range v.Children(crm.Child{Entity: contact.Entity, Field: contact.Field(field.Account)}, id) {
+		return false, err
+	}
+	name := dedupe.NameOf(contact.Entity, contact.Record)
+	return personal == id.String() || name != "" && name == dedupe.NormalizePersonName(e.Row(account).Text(field.Name)), nil
 }
 
 // salesDocuments are the entities whose drafts are hidden from customers.
@@ -73,7 +128,7 @@ func (s *Scope) customerRelation(e *crm.Entity, r Row, depth int) (rel relation,
 	}
 	contact, account := idOf("contact"), idOf("account")
 	switch parent := e.Field(e.Parent); {
-	case !account.IsZero() && account != s.account:
+	case !account.IsZero() && account != s.account && !slices.Contains(s.otherAccounts, account):
 		return unrelated, true, nil
 	case isDraft(e, r):
 		rel, err = s.creatorRelation(r.Value(crm.FieldCreatedBy).Str())
