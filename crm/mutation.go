@@ -65,6 +65,9 @@ type Mutation struct {
 
 	// Original is zero unless the mutation was renumbered.
 	Original Original
+
+	// Definitions names the custom entities and fields in Ops and Guards. It is empty at a master, which resends nothing.
+	Definitions []Definition
 }
 
 // An Original identifies a mutation as it was first saved. It is the same on every copy of a disk, however each
@@ -90,8 +93,9 @@ func (d *decoder) original(seq Seq) Original {
 
 // These flags in the first byte of an encoded Mutation say which optional fields follow the intent.
 const (
-	mutationHasGap      = 0x80
-	mutationHasOriginal = 0x40
+	mutationHasGap         = 0x80
+	mutationHasOriginal    = 0x40
+	mutationHasDefinitions = 0x20
 )
 
 // A SeqRange is the sequence numbers from First to Last, inclusive. The zero value is empty.
@@ -216,6 +220,10 @@ func AppendMutation(dst []byte, m *Mutation) []byte {
 		dst[start] |= mutationHasOriginal
 		dst = appendOriginal(dst, m.Original)
 	}
+	if len(m.Definitions) > 0 {
+		dst[start] |= mutationHasDefinitions
+		dst = AppendDefinitions(dst, m.Definitions)
+	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.Ops)))
 	for i := range m.Ops {
 		dst = appendOp(dst, &m.Ops[i])
@@ -271,6 +279,9 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 	if version&mutationHasOriginal != 0 {
 		m.Original = d.original(m.Seq)
 	}
+	if version&mutationHasDefinitions != 0 {
+		m.Definitions = d.definitions()
+	}
 	m.Ops = d.ops(m)
 	m.Guards = d.guards()
 	if len(d.s) > 0 {
@@ -286,7 +297,7 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 func (d *decoder) mutationVersion() byte {
 	v := d.byte()
 	switch {
-	case v&^(mutationHasGap|mutationHasOriginal) == mutationEncodingVersion:
+	case v&^(mutationHasGap|mutationHasOriginal|mutationHasDefinitions) == mutationEncodingVersion:
 	case v == redactedMarker:
 		d.fail("the content was redacted")
 	default:

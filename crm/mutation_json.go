@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -27,14 +28,16 @@ type OpJSON struct {
 }
 
 // FormatOps converts ops to their JSON form. Entities and fields that the schema does not have are
-// identified by number.
-func FormatOps(s *Schema, ops []Op) []OpJSON {
+// identified by their names in lost, or else by number.
+func FormatOps(s *Schema, ops []Op, lost ...Definition) []OpJSON {
 	out := make([]OpJSON, 0, len(ops))
 	for _, op := range ops {
 		e := s.EntityByID(op.Entity)
 		opJSON := OpJSON{Op: op.Kind.String(), Entity: fmt.Sprint(op.Entity), Record: op.Record.String(), ETag: op.BaseVersion.String()}
 		if e != nil {
 			opJSON.Entity = e.Name
+		} else if name := DefinitionName(lost, op.Entity, 0); name != "" {
+			opJSON.Entity = name
 		}
 		if e != nil && e.Secret {
 			op.Cells = nil // the result is shown to users, so omit secrets
@@ -63,7 +66,11 @@ func FormatOps(s *Schema, ops []Op) []OpJSON {
 			if opJSON.Fields == nil {
 				opJSON.Fields = map[string]json.RawMessage{}
 			}
-			opJSON.Fields[fieldName(e, c.Field)] = raw
+			name := fieldName(e, c.Field)
+			if e == nil || e.FieldByID(c.Field) == nil {
+				name = cmp.Or(DefinitionName(lost, op.Entity, c.Field), name)
+			}
+			opJSON.Fields[name] = raw
 		}
 		out = append(out, opJSON)
 	}
@@ -73,6 +80,9 @@ func FormatOps(s *Schema, ops []Op) []OpJSON {
 func fieldName(e *Entity, id FieldID) string {
 	if e != nil && e.FieldByID(id) != nil {
 		return e.FieldByID(id).Name
+	}
+	if id == FieldCreatedAt { // every entity has it
+		return "created_at"
 	}
 	return fmt.Sprint(id)
 }

@@ -96,6 +96,7 @@ func (w *writer) evaluate(req crm.Request) (result evaluation, refusal, failure 
 		return result, refusal, failure
 	}
 	m.SetKnownRev(w.baseRev)
+	m.Definitions = crm.DefinitionsOf(w.view.Schema(), m)
 	encoded := crm.AppendMutation(nil, m)
 	if refusal := checkDecodable(m, encoded); refusal != nil {
 		return result, refusal, nil
@@ -154,6 +155,7 @@ func (w *writer) checkIdempotencyKey(c *commit) error {
 // larger on the wire than any other edit can be.
 func (w *writer) checkSize(m *crm.Mutation, encoded []byte) error {
 	size, limit := w.sizeWithNumbers(m, encoded), crm.EditLimit(w.view.Schema(), m.Intent, m.Ops)
+	limit += len(crm.AppendDefinitions(nil, m.Definitions)) // callers that fill an edit do not count them
 	limit = min(limit, crm.MaxMutation-renumberingRoom)
 	switch {
 	case size > limit:

@@ -847,3 +847,45 @@ func TestRecovery_ValuesOfALostField(t *testing.T) {
 		d.hq.WantColumn(t, "account", `berth == "B2"`, "name", "Marram")
 	})
 }
+
+// The definitions are created again in another order, so each lost number means something else.
+func TestRecovery_DefinitionsInAnotherOrder(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		d, ctx := newRestoreDrill(t), t.Context()
+		define := func(field, entity string) {
+			const format = `{"entities": [{"name": "account", "fields": [{"name": %q, "kind": "text"}]}, {"name": %q}]}`
+			var spec schemadiff.Spec
+			must(t, json.Unmarshal(fmt.Appendf(nil, format, field, entity), &spec))
+			_, err := d.hq.Client.Schema().Apply(ctx, spec, false)
+			must(t, err)
+		}
+		d.backUp()
+		d.porto.Stop()
+		define("berth", "boat")
+		define("pier", "crane")
+		d.converge(d.lisbon)
+		d.hq.Stop()
+		d.lisbon.Create(t, "account", api.Fields{"name": "Marram", "berth": "B2", "pier": "P7"})
+		d.lisbon.Create(t, "boat", api.Fields{"name": "Tern"})
+		d.lisbon.Create(t, "crane", api.Fields{"name": "Tall"})
+		d.lisbon.Stop()
+		d.restore()
+		define("pier", "crane")
+		d.lisbon.Restart(t)
+		d.converge(d.lisbon)
+		d.hq.WantColumn(t, "account", `name == "Marram"`, "pier", "P7")
+		d.hq.WantColumn(t, "crane", "", "name", "Tall")
+
+		define("berth", "boat")
+		page, err := d.hq.Client.Reviews().Page(ctx, client.ReviewQuery{})
+		must(t, err)
+		for _, item := range page.Items {
+			if item.Code == crm.CodeUnknownField || item.Code == crm.CodeUnknownEntity {
+				_, err = d.hq.Client.Reviews().Resolve(ctx, item.ID, "apply", untilCommitted)
+				must(t, err)
+			}
+		}
+		d.hq.WantColumn(t, "account", `name == "Marram"`, "berth", "B2")
+		d.hq.WantColumn(t, "boat", "", "name", "Tern")
+	})
+}

@@ -3,7 +3,6 @@ package records
 import (
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -17,9 +16,6 @@ func holdsImport(entry *crm.Record) bool {
 // that it has created since are omitted. If another site has created a record, the row fills its empty fields.
 func heldOps(rd *app.Reader, entry *crm.Record) (out []crm.OpJSON, err error) {
 	ops := parseReviewOps(entry.Value(crm.ReviewOps).Str())
-	for _, op := range ops {
-		nameRecreatedFields(rd.Schema().Entity(op.Entity), op)
-	}
 	if !holdsImport(entry) || !isOpen(entry) {
 		return ops, nil
 	}
@@ -39,21 +35,6 @@ func heldOps(rd *app.Reader, entry *crm.Record) (out []crm.OpJSON, err error) {
 		out = append(out, op)
 	}
 	return out, nil
-}
-
-// nameRecreatedFields names the fields that op has by number, because a restore had lost them. A field that is created
-// again in the same order gets the same number. e may be nil.
-func nameRecreatedFields(e *crm.Entity, op crm.OpJSON) {
-	if e == nil {
-		return
-	}
-	for _, f := range e.Fields {
-		number := strconv.Itoa(int(f.ID))
-		if value, ok := op.Fields[number]; ok {
-			delete(op.Fields, number)
-			op.Fields[f.Name] = value
-		}
-	}
 }
 
 // combinedOps returns the ops of the entries for display, at most crm.MaxOps. Consecutive saves of a record become one op

@@ -69,7 +69,7 @@ type decider struct {
 }
 
 func newDecider(v crm.View, m *crm.Mutation, env Env) *decider {
-	m = withTruncatedNames(m)
+	m = withCurrentNumbers(v.Schema(), withTruncatedNames(m), env.Lineage)
 	d := &decider{workspace: workspace{
 		View:     &cachingView{View: v},
 		schema:   v.Schema(),

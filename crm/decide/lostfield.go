@@ -9,7 +9,7 @@ import (
 // takeValuesOfLostFields removes the values of fields whose definitions a restore has lost from the mutation, so that
 // the rest of it applies. It returns an op for each of those values.
 func takeValuesOfLostFields(d *decider) (taken []crm.Op) {
-	if d.m.Timeline == 0 || d.env.Lineage.Clamp(crm.Version{Rev: d.m.Schema}, d.m.Timeline).Rev == d.m.Schema {
+	if !hasLostSchema(d.m, d.env.Lineage) {
 		return nil
 	}
 	m := *d.m

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,7 +11,8 @@ import (
 func (d *decider) applyOp(i int, op *crm.Op) error {
 	e := d.Schema().EntityByID(op.Entity)
 	if e == nil {
-		return reject(crm.CodeUnknownEntity, fmt.Sprint(op.Entity), "no such entity in the schema at this time")
+		name := cmp.Or(crm.DefinitionName(d.m.Definitions, op.Entity, 0), fmt.Sprint(op.Entity))
+		return reject(crm.CodeUnknownEntity, name, "no such entity in the schema at this time")
 	}
 	if err := (&systemOpCheck{&d.workspace}).checkSystemRecordOp(e, op); err != nil {
 		return err

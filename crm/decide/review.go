@@ -84,6 +84,8 @@ func (rl *reviewList) newFieldReview(kind string, i int, e *crm.Entity, r *crm.R
 func (rl *reviewList) setSubject(n *crm.Record, op *crm.Op) {
 	if e := rl.Schema().EntityByID(op.Entity); e != nil {
 		rl.setField(n, crm.ReviewEntity, crm.TextValue(e.Name))
+	} else if lost := crm.DefinitionName(rl.m.Definitions, op.Entity, 0); lost != "" {
+		rl.setField(n, crm.ReviewEntity, crm.TextValue(lost))
 	}
 	rl.setField(n, crm.ReviewRecord, crm.TextValue(op.Record.String()))
 }
@@ -109,8 +111,8 @@ func conflictSide(f *crm.Field, v crm.Value, s crm.Stamp) crm.Value {
 	return crm.TextValue(unescapeHTML.Replace(string(b)))
 }
 
-func opsValue(s *crm.Schema, ops []crm.Op) crm.Value {
-	b, err := json.Marshal(crm.FormatOps(s, ops))
+func opsValue(s *crm.Schema, ops []crm.Op, lost ...crm.Definition) crm.Value {
+	b, err := json.Marshal(crm.FormatOps(s, ops, lost...))
 	if err != nil {
 		panic("crm: cannot encode ops: " + err.Error())
 	}

@@ -64,7 +64,7 @@ func encodedSize(r *crm.Record) int {
 
 // reviewOpsValue returns the ops as JSON for a review item, or Null if they would not fit in a record.
 func (rl *reviewList) reviewOpsValue(ops []crm.Op) crm.Value {
-	v := opsValue(rl.Schema(), ops)
+	v := opsValue(rl.Schema(), ops, rl.m.Definitions...)
 	if v.Len() > maxReviewOpsBytes {
 		return crm.Value{}
 	}
