@@ -258,6 +258,42 @@ func TestSecondCopy_AfterRestoreAndExpiry(t *testing.T) {
 	})
 }
 
+// A later backup has made the branch drop its first edit, and the admin restores the older one.
+func TestSecondCopy_DoesNotReachTheRestoredBackup(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		ctx, older := d.Context(), d.hq.SaveSnapshot(d)
+		d.addContact("Dropped")
+		d.branch.Reconnect(d)
+		d.branch.Sync(d, d.hq)
+		later, err := recovery.VerifySnapshot(ctx, d.hq.SaveSnapshot(d))
+		must(d, err)
+		must(d, d.hq.Master().AnnounceBackup(ctx, later))
+		d.branch.Restart(d) // the handshake trims the journal
+		d.branch.Sync(d, d.hq)
+		d.branch.Disconnect(d)
+		d.branch.Restart(d) // rewrites the copy
+		d.addContact("Unsynced")
+		node := d.branch.Identity().Node
+		d.branch.Stop()
+		d.hq.Stop()
+		_, err = recovery.Restore(ctx, d.hq.Settings, older, servertest.Env())
+		must(d, err)
+		d.hq.Restart(d)
+
+		_, err = d.tryImport(d.disk, time.Time{})
+		servertest.WantCode(d, err, crm.CodeGuard) // the node could still offer the dropped record
+		must(d, d.hq.Master().RemoveNode(ctx, "admin", node))
+		if r, err := d.tryImport(d.disk, time.Time{}); err != nil || !r.Preview || !r.Gap {
+			d.Fatalf("got %+v, %v, want a preview with a gap", r, err)
+		}
+		for range 2 {
+			_, err = d.tryImport(d.disk, time.Now())
+			must(d, err)
+			d.hq.WantColumn(d, "contact", "", "last_name", "Unsynced")
+		}
+	})
+}
+
 func TestSecondCopy_RefusesBadCopies(t *testing.T) {
 	runCopyDrill(t, func(d *copyDrill) {
 		for _, name := range []string{"A", "B", "C"} {

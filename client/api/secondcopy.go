@@ -26,6 +26,7 @@ type CopyImport struct {
 	RemovedAt time.Time  `json:"removed_at,omitzero" doc:"When the node was removed from the cluster"`
 	Unknown   bool       `json:"unknown,omitempty" doc:"The node joined after a restored backup. The import will record it as removed"`
 	Preview   bool       `json:"preview,omitempty" doc:"Nothing was imported, because the node was removed and until is not set"`
+	Gap       bool       `json:"gap,omitempty" doc:"The masters lack edits that precede the copy. They cannot be imported after it"`
 
 	Edits      int       `json:"edits" doc:"New edits"`
 	NeedReview int       `json:"need_review" doc:"New edits that conflict, are held or were rejected"`

@@ -95,6 +95,7 @@ func (f *FSM) checkAndDecide(n *store.NodeState, e PushEntry, m *mutation, sende
 		return result, nil
 	case m.Seq <= n.LastSeq:
 		return f.checkDuplicate(n, m, e.ReceivedMillis)
+	case m.Seq > n.LastSeq+1 && e.Imported && sender.removed: // a removed node cannot send the edits in between
 	case m.Seq > n.LastSeq+1 && m.Prev != n.LastHash:
 		result.Gap = n.LastSeq + 1
 		return result, nil

@@ -24,7 +24,7 @@ const (
 
 var (
 	errGap = &crm.Error{Code: crm.CodeGuard, Message: "head office lacks earlier changes that are not in this copy; " +
-		"import an earlier copy first, or restore the latest backup"}
+		"import an earlier copy first, or restore the latest backup; if the computer has failed, remove its node and import again"}
 	errFork = &crm.Error{Code: crm.CodeGuard, Message: "head office has different changes from this branch because its " +
 		"disk was rolled back or copied; keep this copy and import the branch's current one"}
 )
@@ -124,6 +124,8 @@ func (run *importRun) planEdits(o *opener) (plan, error) {
 		case e.Seq <= p.start:
 			r.KnownEdits++
 			return nil
+		case e.Prev != chain && !r.RemovedAt.IsZero() && r.KnownEdits == 0 && last == p.start:
+			r.Gap = true // a later backup than the restored one had the edits before the copy's first
 		case e.Prev != chain:
 			return errGap
 		}

@@ -79,6 +79,9 @@ func importCopy(ctx context.Context, c *cli.Env, b client.Backups, disk fs.FS, f
 	if len(r.Authors) > 0 {
 		c.Note("The copy has edits by %s, up to %s.", cli.Sanitize(strings.Join(r.Authors, ", ")), formatUTC(r.NewestEdit))
 	}
+	if r.Gap {
+		c.Note("The masters lack edits that precede this copy. If you have an earlier copy or a later backup, use it first.")
+	}
 	if err := c.Confirm("import " + cli.FormatCount(r.Edits, "edit") + " of a removed node"); err != nil {
 		return r, err
 	}
@@ -101,6 +104,9 @@ func printImport(w io.Writer, r api.CopyImport) {
 		}
 	}
 	warn("edits to review", r.NeedReview, "run tradepost review list")
+	if r.Gap {
+		g.Add("earlier edits", "neither the restored backup nor the copy has them; check the branch's work since that backup")
+	}
 	warn("edits left out", r.LaterEdits, "pass a later --until to import them")
 	warn("damaged parts", r.Damaged, "they were imported up to the damage, so check the branch's latest work")
 	warn("files without content", r.MissingFiles, "import a later copy, or attach them again")

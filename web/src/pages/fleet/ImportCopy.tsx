@@ -123,6 +123,13 @@ function Summary({ result: r }: { result: CopyImport }) {
           )}
         </Alert>
       )}
+      {r.gap && (
+        <Alert color="yellow">
+          {i18n.t(
+            "Head office lacks changes that precede this copy. An earlier copy can be imported only before this one.",
+          )}
+        </Alert>
+      )}
       {r.damaged > 0 && (
         <Alert color="yellow">
           {i18n.t("Part of the copy is damaged or missing. Ask the branch to check that its latest work has arrived.")}
