@@ -39,6 +39,9 @@ func (p permission) hidingCopies(s *crm.Schema, e *crm.Entity, byEntity map[stri
 		if onSource.levels[Read] == None || onSource.denies(Read, source, source.Field(c.sourceField)) {
 			p.hidden = append(slices.Clip(p.hidden), c.field)
 		}
+		if c.sourceEntity == e.Name && slices.Contains(p.readOnly, c.sourceField) { // an opening amount changes its source
+			p.readOnly = append(slices.Clip(p.readOnly), c.field)
+		}
 	}
 	return p
 }

@@ -35,8 +35,8 @@ func invoice() *crm.Entity {
 			importedFlag(), importedTotal(), snapshot(), otherTax(),
 			text(171, "issued_territory", "Territory at issue", lookup(crm.LookupTerritory), maxBytes(40), derived),
 			text(172, "issued_rate", "Exchange rate at issue", maxBytes(80), derived), // a money.FixedRate
-			money(173, "opening_paid", "Opening amount paid", derived),
-			money(174, "opening_credited", "Opening amount credited", derived),
+			money(173, "opening_paid", "Opening amount paid"),
+			money(174, "opening_credited", "Opening amount credited"),
 			otherTaxable(),
 		)}
 }

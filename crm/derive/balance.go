@@ -81,7 +81,7 @@ func updateBalances(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		switch e := entityOf(d, now); {
 		case e.name() == "invoice":
-			if e.fieldsChanged(was, now, []string{field.Status, field.Total}, balanceFields) {
+			if e.fieldsChanged(was, now, []string{field.Status, field.Total}, balanceFields, openingFields) {
 				changed.add(now.ID, e, 0)
 			}
 		case e.name() == "credit_note" && e.isChildOf("invoice"):
@@ -100,7 +100,7 @@ func updateBalances(d *decide.Draft) error {
 
 // updateBalance sets an invoice's balance fields and opening amounts. While the invoice has no payments or credit notes,
 // entered values are kept: if the balance is entered, nothing is derived, and if the payment status is entered, only the
-// balance.
+// balance. A correction of an opening amount replaces them.
 func updateBalance(d *decide.Draft, item *recomputeItem) error {
 	r, err := item.loadLive(d)
 	if r == nil || err != nil {
@@ -114,7 +114,12 @@ func updateBalance(d *decide.Draft, item *recomputeItem) error {
 	if transactions > MaxLines && item.newChildren > 0 {
 		return d.Refuse(tooManyError(item.e, transactions, "payments and credit notes"))
 	}
-	start, err := item.e.updateOpening(d, r, docs)
+	was, err := d.Before().Record(item.e.ID, r.ID)
+	if err != nil {
+		return err
+	}
+	keepsEntered := transactions == 0 && !item.e.correctsOpening(was, r)
+	start, err := item.e.updateOpening(d, was, r, docs)
 	if err != nil {
 		return err
 	}
@@ -127,7 +132,7 @@ func updateBalance(d *decide.Draft, item *recomputeItem) error {
 		return nil
 	}
 	b.Payments, b.Credits = start.with(docs)
-	entered := func(name string) bool { return transactions == 0 && item.e.hasEnteredValue(r, name) }
+	entered := func(name string) bool { return keepsEntered && item.e.hasEnteredValue(r, name) }
 	var result Balance
 	if !entered(field.Balance) {
 		if result, err = b.Balance(); err != nil {

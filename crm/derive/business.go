@@ -36,6 +36,7 @@ var (
 	lineInputs     = []string{field.Quantity, field.UnitPrice, field.Discount, field.TaxRate, field.Amount}
 	documentTotals = []string{field.Subtotal, field.DiscountAmount, field.TaxAmount, field.Total}
 	balanceFields  = []string{field.Paid, field.Credited, field.Balance, field.PaymentStatus}
+	openingFields  = []string{field.OpeningPaid, field.OpeningCredited}
 )
 
 var documentsAndLines = func() (names []string) {

@@ -40,17 +40,36 @@ func (s settlements) anyMadeHere() bool {
 // imported credit notes up to its date. An amount that is Null is unknown, and includes no documents.
 type opening struct {
 	paid, credited crm.Value
-	date           crm.Value // when an amount last changed, in UTC; Null if there is none
+	date           crm.Value // when an amount last changed, in UTC, if possible not by a correction; Null if there is none
 }
 
 func (e entity) storedOpening(invoice *crm.Record) opening {
 	o := opening{paid: e.value(invoice, field.OpeningPaid), credited: e.value(invoice, field.OpeningCredited)}
-	for _, name := range []string{field.OpeningPaid, field.OpeningCredited} {
-		if c := e.Row(invoice).Cell(name); c != nil && !c.Value.IsNull() {
+	var corrected crm.Value
+	for _, name := range openingFields {
+		switch c := e.Row(invoice).Cell(name); {
+		case c == nil || c.Value.IsNull():
+		case c.Stamp.Derived():
 			o.date = maxValue(o.date, crm.UTCOffset(0).Date(c.Stamp.HLC.Time()))
+		default:
+			corrected = maxValue(corrected, crm.UTCOffset(0).Date(c.Stamp.HLC.Time()))
 		}
 	}
+	if o.date.IsNull() {
+		o.date = corrected
+	}
 	return o
+}
+
+// correctsOpening reports whether the change of an invoice sets an opening amount itself, and enters none of the
+// balance fields that it would follow from. was is nil for a new invoice.
+func (e entity) correctsOpening(was, now *crm.Record) bool {
+	isSet := func(name string) bool {
+		c := e.Row(now).Cell(name)
+		return c != nil && !c.Stamp.Derived() && !c.Value.Equal(e.Row(was).Value(name))
+	}
+	isEntered := func(name string) bool { return isSet(name) && e.hasEnteredValue(now, name) }
+	return slices.ContainsFunc(openingFields, isSet) && !slices.ContainsFunc(balanceFields, isEntered)
 }
 
 // enteredOpening returns the amounts that follow from the entered balance fields of an invoice, which may be nil.
@@ -87,16 +106,12 @@ func (e entity) enteredOpening(invoice *crm.Record) opening {
 	return o
 }
 
-// updateOpening stores the opening amounts that were entered, and returns the current ones. Once a payment or credit
-// note has been made here they no longer change, because a later value may or may not include it.
-func (e entity) updateOpening(d *decide.Draft, invoice *crm.Record, docs settlements) (opening, error) {
-	o := e.storedOpening(invoice)
-	if docs.anyMadeHere() {
+// updateOpening stores the opening amounts that follow from the entered balance fields, and returns the current ones.
+// Once a payment or credit note has been made here they change only by a correction, because a later balance may or may
+// not include it.
+func (e entity) updateOpening(d *decide.Draft, was, invoice *crm.Record, docs settlements) (o opening, err error) {
+	if o = e.storedOpening(invoice); docs.anyMadeHere() || e.correctsOpening(was, invoice) {
 		return o, nil
-	}
-	was, err := d.Before().Record(e.ID, invoice.ID)
-	if err != nil {
-		return o, err
 	}
 	before, now := e.enteredOpening(was), e.enteredOpening(invoice)
 	if !before.paid.IsNull() || !now.paid.IsNull() {

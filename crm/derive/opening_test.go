@@ -33,6 +33,11 @@ func TestOpening_CountsOnce(t *testing.T) {
 		{"old credit note in the balance", "balance=40_EUR", []string{"import " + credit + "10_EUR"}, "paid=50.00_EUR balance=40.00_EUR"},
 		{"old credit note beside paid", "paid=60_EUR", []string{"import " + credit + "10_EUR"}, "paid=60.00_EUR balance=30.00_EUR"},
 		{"same file again", "paid=60_EUR", []string{pay + "40_EUR", "import edit invoice/i paid=60_EUR"}, "balance=0.00_EUR"},
+		{"corrected after a payment", "paid=60_EUR", []string{pay + "40_EUR", "edit invoice/i opening_paid=50_EUR"}, "balance=10.00_EUR"},
+		{"removed after a payment", "paid=60_EUR", []string{pay + "40_EUR", "edit invoice/i opening_paid="}, "balance=60.00_EUR"},
+		{"corrected before a payment", "balance=40_EUR", []string{"edit invoice/i opening_paid=50_EUR", pay + "5_EUR"}, "balance=45.00_EUR"},
+		{"entered after a correction", "paid=60_EUR",
+			[]string{"edit invoice/i opening_paid=50_EUR", "edit invoice/i paid=70_EUR", pay + "5_EUR"}, "balance=25.00_EUR"},
 		{"newer file", "paid=60_EUR", []string{old + "60_EUR", "import edit invoice/i paid=80_EUR"}, "balance=20.00_EUR"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -29,7 +29,7 @@ var contentFields = []string{
 // balanceFields are computed from the payments and credit notes of an issued invoice. Users can set them
 // only on an imported invoice. The paid amount is not listed, so that users who track payments elsewhere can
 // enter it.
-var balanceFields = []string{field.Credited, field.Balance, field.PaymentStatus}
+var balanceFields = []string{field.Credited, field.OpeningCredited, field.Balance, field.PaymentStatus}
 
 func isLocked(doc record) bool { return doc.hasStatus("issued", "void") }
 

@@ -7,7 +7,7 @@ const contentFields = new Set(
   subtotal discount_amount tax_amount total snapshot
   line_number product quantity unit_price tax_code tax_rate amount order_line invoice_line`.split(/\s+/),
 );
-const balanceFields = new Set(["credited", "balance", "payment_status"]);
+const balanceFields = new Set(["credited", "opening_credited", "balance", "payment_status"]);
 
 // billingDocumentOf returns "invoice" for an invoice or invoice line, "credit_note" for a credit note or
 // credit note line, and "" for any other entity.
