@@ -28,6 +28,19 @@ func keepAutomaticValues(rd *store.Reader, e *crm.Entity, d *draft, rec *crm.Rec
 	return nil
 }
 
+// noteIgnoredBalance reports a row's paid amount or balance as left out, if it can no longer change the invoice rec.
+func (m *mapping) noteIgnoredBalance(rd *store.Reader, d *draft, rec *crm.Record) error {
+	if m.entity.Name != "invoice" || d.namesByID(&existingRecord{Record: rec}) { // an export has calculated values
+		return nil
+	}
+	err := derive.CheckBalanceInputs(rd, rec, d.inputs())
+	if crm.CodeOf(err) != crm.CodeReadOnly {
+		return err
+	}
+	d.row.dropped = d.row.dropped.join(m.rowError(d.row, -1, err))
+	return nil
+}
+
 // isAutomatic reports whether rec has the value of f that a new record gets if the field is left empty: a
 // document number, a stage or pipeline, the default, the creator as owner, or an inherited value.
 func isAutomatic(rd *store.Reader, e *crm.Entity, rec *crm.Record, f *crm.Field) (bool, error) {

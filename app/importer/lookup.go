@@ -39,6 +39,9 @@ func (r *runner) findExisting(rd *store.Reader, items []*item) error {
 			if err := keepAutomaticValues(rd, r.mapping.entity, it.draft, rec); err != nil {
 				return err
 			}
+			if err := r.mapping.noteIgnoredBalance(rd, it.draft, rec); err != nil {
+				return err
+			}
 			if r.Retry != nil && r.mapping.key != nil && keyWasDropped(rec, r.mapping.key.ID) {
 				delete(it.draft.values, r.mapping.key) // the masters dropped this key as a duplicate, so do not set it again; see reportDuplicates
 			}

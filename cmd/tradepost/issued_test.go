@@ -36,6 +36,26 @@ func TestImportIssuedInvoices(t *testing.T) {
 	wantContains(t, mustRun(t, d, "undo", fmt.Sprint(first.Job), "--yes"), "2 deleted")
 }
 
+func TestImportReportsIgnoredOpeningAmount(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	acme := createRecordID(t, d, "account", "name=Acme")
+	file := func(paid string) string {
+		return tempCSV(t, "external_id,account,status,invoice_date,total,paid\nI1,"+acme+",issued,2020-01-05,100 EUR,"+paid+"\n")
+	}
+	runImport(t, d, cli.ExitOK, "invoice", file("60 EUR"))
+	createRecordID(t, d, "payment", "invoice="+exportedRows(t, d, "invoice", "id", `external_id == "I1"`), "payment_date=2020-02-01", "amount=40 EUR")
+
+	r := tradepost(t, d, "", "import", "invoice", file("60 EUR"))
+	if strings.Contains(r.stdout+r.stderr, "opening amounts") {
+		t.Errorf("the same amount was reported:\n%s%s", r.stdout, r.stderr)
+	}
+	r = tradepost(t, d, "", "import", "invoice", file("50 EUR"))
+	wantContains(t, r.stdout+r.stderr, "edit the opening amounts")
+	runImport(t, d, cli.ExitOK, "invoice", tempCSV(t, "external_id,opening_paid\nI1,50 EUR\n"))
+	wantContains(t, mustRun(t, d, "record", "list", "invoice", "--fields", "balance"), "10.00 EUR")
+}
+
 // No retention rule holds the invoice, so the erasure removes the person from it although it is issued.
 func TestEraseMentionInIssuedInvoice(t *testing.T) {
 	t.Parallel()

@@ -12,19 +12,23 @@ import (
 // settlements are the payments and the issued credit notes of an invoice.
 type settlements struct{ payments, creditNotes []crm.Row }
 
-func (e entity) settlementsOf(d *decide.Draft, invoice *crm.Record) (out settlements, _ error) {
-	for p, err := range e.children(d, invoice.ID, "payment") {
-		if err != nil {
-			return out, err
+func (e entity) settlementsOf(v childReader, invoice *crm.Record) (out settlements, _ error) {
+	if payment := (entity{v.Schema().Entity("payment")}); payment.isPayment() {
+		for p, err := range v.Children(crm.Child{Entity: payment.Entity, Field: payment.Field(field.Invoice)}, invoice.ID) {
+			if err != nil {
+				return out, err
+			}
+			out.payments = append(out.payments, payment.Row(p))
 		}
-		out.payments = append(out.payments, entityOf(d, p).Row(p))
 	}
-	for c, err := range e.children(d, invoice.ID, "credit_note") {
-		if err != nil {
-			return out, err
-		}
-		if note := entityOf(d, c); note.value(c, field.Status).Str() == "issued" {
-			out.creditNotes = append(out.creditNotes, note.Row(c))
+	if note := (entity{v.Schema().Entity("credit_note")}); note.isChildOf(e.Name) {
+		for c, err := range v.Children(crm.Child{Entity: note.Entity, Field: note.Field(note.Parent)}, invoice.ID) {
+			if err != nil {
+				return out, err
+			}
+			if note.value(c, field.Status).Str() == "issued" {
+				out.creditNotes = append(out.creditNotes, note.Row(c))
+			}
 		}
 	}
 	return out, nil
@@ -210,4 +214,33 @@ func (e entity) openingMayInclude(invoice *crm.Record, payment crm.Row) bool {
 		return false
 	}
 	return crm.Compare(amount, o.paid) <= 0 || crm.Compare(amount, e.value(invoice, field.Balance)) > 0
+}
+
+// CheckBalanceInputs returns an error with crm.CodeReadOnly if the cells state an opening balance that the stored record r
+// does not have and would not get, because it is an invoice with a payment or credit note that was made here. Other
+// errors come from v.
+func CheckBalanceInputs(v crm.View, r *crm.Record, cells []crm.Input) error {
+	e := entity{v.Schema().EntityByID(r.Entity)}
+	isGiven := func(name string) bool { return !e.InputValue(cells, name).IsNull() }
+	if e.name() != "invoice" || slices.ContainsFunc(openingFields, isGiven) {
+		return nil
+	}
+	o := e.storedOpening(r)
+	settled, _ := plus(o.paid, o.credited)
+	rest, _ := plus(e.value(r, field.Total), times(settled, -1))
+	atOpening := map[string]crm.Value{field.Paid: o.paid, field.Credited: o.credited, field.Balance: rest}
+	i := slices.IndexFunc(balanceFields, func(name string) bool {
+		was, isAmount := atOpening[name]
+		in := e.InputValue(cells, name)
+		isKnown := isSameValue(in, e.value(r, name)) || isSameValue(in, was) || in.Int() == 0 && was.IsNull()
+		return isAmount && !in.IsNull() && !isKnown
+	})
+	if i < 0 {
+		return nil
+	}
+	if docs, err := e.settlementsOf(v, r); err != nil || !docs.anyMadeHere() {
+		return err
+	}
+	const message = "this value is calculated; to correct what was settled earlier, edit the opening amounts of the invoice"
+	return &crm.Error{Code: crm.CodeReadOnly, Item: balanceFields[i], Message: message}
 }
