@@ -237,18 +237,32 @@ func TestRecovery_KeepsOpeningAmounts(t *testing.T) {
 func testRecoveryKeepsOpeningAmounts(t *testing.T) {
 	d := newRestoreDrill(t)
 	account := d.create(d.hq, "account", api.Fields{"name": "Old", "territory": "iberia"})
+	issue := func() string {
+		invoice := d.create(d.hq, "invoice", api.Fields{"account": account, "invoice_date": "2000-01-01", "currency": "EUR"})
+		d.create(d.hq, "invoice_line", api.Fields{"invoice": invoice, "quantity": 1, "unit_price": "100.00 EUR", "description": "Cork"})
+		d.patch(d.hq, "invoice", invoice, api.Fields{"status": "issued"})
+		return invoice
+	}
+	invoices := map[string]string{"in the backup": issue(), "paid at a branch": issue()}
 	d.backUp()
-	invoice := d.create(d.hq, "invoice", api.Fields{"account": account, "invoice_date": "2000-01-01", "currency": "EUR"})
-	d.create(d.hq, "invoice_line", api.Fields{"invoice": invoice, "quantity": 1, "unit_price": "100.00 EUR", "description": "Cork"})
-	d.patch(d.hq, "invoice", invoice, api.Fields{"status": "issued"})
-	d.patch(d.hq, "invoice", invoice, api.Fields{"paid": "60.00 EUR"})
-	d.create(d.hq, "payment", api.Fields{"invoice": invoice, "payment_date": "2000-01-01", "amount": "30.00 EUR"})
+	invoices["lost"] = issue()
+	for name, invoice := range invoices {
+		d.patch(d.hq, "invoice", invoice, api.Fields{"paid": "60.00 EUR"})
+		d.converge(d.lisbon, d.porto)
+		at := d.hq
+		if name == "paid at a branch" {
+			at = d.lisbon
+		}
+		d.create(at, "payment", api.Fields{"invoice": invoice, "payment_date": "2000-01-01", "amount": "30.00 EUR"})
+	}
 	d.converge(d.lisbon, d.porto)
 
 	d.restore()
 	d.confirm(api.RecoveryRequest{List: d.list(d.lisbon, d.porto).ID})
-	if got := d.values(d.hq)["invoice "+invoice+" balance"]; got != "10.00 EUR" {
-		t.Errorf("got a balance of %q, want 10.00 EUR", got)
+	for name, invoice := range invoices {
+		if got := d.values(d.hq)["invoice "+invoice+" balance"]; got != "10.00 EUR" {
+			t.Errorf("%s: got a balance of %q, want 10.00 EUR", name, got)
+		}
 	}
 }
 

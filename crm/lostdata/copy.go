@@ -209,7 +209,7 @@ func (s *saved) created() crm.Stamp {
 func (s *saved) newerCells() (out []crm.Cell) {
 	for _, c := range s.Cells {
 		f := s.e.FieldByID(c.Field)
-		if f != nil && (f.Internal || !f.ReadOnly && !f.Immutable && !c.Stamp.Derived()) &&
+		if f != nil && (f.Internal || !f.ReadOnly && !f.Immutable && (!c.Stamp.Derived() || isOpening(f))) &&
 			c.Stamp.Rev > s.Fork && !s.current.Value(c.Field).Equal(c.Value) {
 			out = append(out, c)
 		}

@@ -265,7 +265,8 @@ func (p *planner) compare(s *saved) (*Change, error) {
 		}) {
 			continue
 		}
-		conflict := p.isConflict(s, cell.Stamp, cur) || p.mayIncludeNewEdits(s, f, cell.Stamp, cur)
+		enteredAgain := isOpening(f) && cur != nil && cur.Stamp.Rev > s.Fork
+		conflict := enteredAgain || p.isConflict(s, cell.Stamp, cur) || p.mayIncludeNewEdits(s, f, cell.Stamp, cur)
 		c.Fields = append(c.Fields, Value{Field: f, Saved: cell.Value, Current: s.current.Value(f.ID), Conflict: conflict})
 	}
 	switch {
@@ -304,9 +305,10 @@ func (p *planner) mayIncludeNewEdits(s *saved, f *crm.Field, edit crm.Stamp, cur
 // the time and place of the recovery.
 var eventFields = []string{field.ClosedAt, field.RespondedAt, field.ConvertedAt, field.From, field.Site, field.Snapshot}
 
-// openingFields names the read-only field that keeps what was entered in a field before it became derived. Only
-// entering that value again brings it back.
-var openingFields = map[string]string{field.Paid: field.OpeningPaid, field.Credited: field.OpeningCredited}
+// isOpening reports whether f is an opening amount. It is derived from a value that a later payment replaces.
+func isOpening(f *crm.Field) bool {
+	return f.Name == field.OpeningPaid || f.Name == field.OpeningCredited
+}
 
 // creation completes the change for a record that does not exist.
 func (p *planner) creation(c *Change) (*Change, error) {
@@ -321,13 +323,10 @@ func (p *planner) creation(c *Change) (*Change, error) {
 		if f == nil || cell.Value.IsNull() || f.ReadOnly && !f.Historical && !f.Internal {
 			continue
 		}
-		v := cell.Value
-		if cell.Stamp.Derived() && p.in.IsDerived(s.e, f) && !slices.Contains(eventFields, f.Name) {
-			if v = s.e.Row(s.Record).Value(openingFields[f.Name]); v.IsNull() {
-				continue
-			}
+		if cell.Stamp.Derived() && p.in.IsDerived(s.e, f) && !slices.Contains(eventFields, f.Name) && !isOpening(f) {
+			continue
 		}
-		c.Fields = append(c.Fields, Value{Field: f, Saved: v})
+		c.Fields = append(c.Fields, Value{Field: f, Saved: cell.Value})
 	}
 	return c, nil
 }
