@@ -30,7 +30,7 @@ const minFileCost = 48 << 10
 var IntentImportContent = crm.MigrationIntent("file.content")
 
 // contentIntents lists the edits that may give a file its content: an upload, and those that repeat one.
-var contentIntents = []string{"file.complete", IntentImportContent, "recovery.confirm"}
+var contentIntents = []string{"file.complete", IntentImportContent, crm.IntentRecover}
 
 // checkFileLimits refuses an edit that creates a file of more than maxSize bytes, makes an actor's attachments
 // exceed the quota, or sets a checksum without an upload. A file's declared size counts toward the quota as soon as

@@ -160,7 +160,8 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 			return nil // no check may prevent an erasure or a revocation
 		}
 		now := a.cfg.Now()
-		if crm.IsImportIntent(req.Intent) && !crm.IsApplyIntent(req.Intent) && c.Channel != Job && c.Channel != Mailbox {
+		repeatsImport := crm.IsApplyIntent(req.Intent) || req.Intent == crm.IntentRecoverImport
+		if crm.IsImportIntent(req.Intent) && !repeatsImport && c.Channel != Job && c.Channel != Mailbox {
 			return Invalid("intent", "%q is reserved for imports; use another name", req.Intent)
 		}
 		if req.Intent == crm.IntentLoad { // the decision authorizes it, and nothing may alter its values

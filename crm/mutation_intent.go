@@ -48,6 +48,12 @@ const (
 // was made at a master, the sender gets the error, and there is no review item.
 const IntentInboundPrefix = "inbound."
 
+// The intents of the edits that write a branch's copy of a record after a restore.
+const (
+	IntentRecover       = "recovery.confirm"
+	IntentRecoverImport = IntentRecover + IntentImportSuffix // creates a document that another system issued
+)
+
 // IntentApply is the intent of an edit that applies a review item.
 const IntentApply = "review.apply"
 

@@ -266,6 +266,51 @@ func testRecoveryKeepsOpeningAmounts(t *testing.T) {
 	}
 }
 
+func TestRecovery_KeepsImportedDocuments(t *testing.T) {
+	servertest.InVirtualTime(t, testRecoveryKeepsImportedDocuments)
+}
+
+func testRecoveryKeepsImportedDocuments(t *testing.T) {
+	d := newRestoreDrill(t)
+	account := d.create(d.hq, "account", api.Fields{"name": "Old", "territory": "iberia"})
+	d.backUp()
+	importRow := func(entity string, cells map[string]string) string {
+		op := crm.Op{Kind: crm.OpCreate, Record: crm.RecordID{}.Derive(entity)}
+		d.read(d.hq, func(r *store.Reader) error {
+			e := r.Schema().Entity(entity)
+			op.Entity = e.ID
+			for name, text := range cells {
+				v, err := e.Field(name).ParseText(text)
+				if err != nil {
+					return err
+				}
+				op.Cells = append(op.Cells, crm.Input{Field: e.Field(name).ID, Value: v})
+			}
+			return nil
+		})
+		_, err := d.hq.Backend().Commit(t.Context(), crm.Request{Actor: "system", Intent: entity + crm.IntentImportSuffix, Ops: []crm.Op{op}})
+		must(t, err)
+		return op.Record.String()
+	}
+	invoice := importRow("invoice", map[string]string{
+		"account": account, "status": "issued", "invoice_date": "1999-01-01", "total": "100.00 EUR", "balance": "40.00 EUR"})
+	note := importRow("credit_note", map[string]string{"invoice": invoice, "status": "issued", "credit_date": "1999-02-01", "total": "10.00 EUR"})
+	d.converge(d.lisbon, d.porto)
+
+	d.restore()
+	d.confirm(api.RecoveryRequest{List: d.list(d.lisbon, d.porto).ID})
+	values := d.values(d.hq)
+	for key, want := range map[string]string{
+		"invoice " + invoice + " balance":        "40.00 EUR",
+		"invoice " + invoice + " imported_total": "100.00 EUR",
+		"credit_note " + note + " imported":      "true",
+	} {
+		if values[key] != want {
+			t.Errorf("%s: got %q, want %q", key, values[key], want)
+		}
+	}
+}
+
 // TestRecovery_LosesNothing restores a backup that lacks records and values from head office, and edits that two
 // branches made on them. After one confirmation, every node must have every value that existed before.
 func TestRecovery_LosesNothing(t *testing.T) { servertest.InVirtualTime(t, testRecoveryLosesNothing) }

@@ -19,7 +19,7 @@ const (
 // exemptIntents lists the edits for which no hook runs. A caller cannot choose an intent.
 var exemptIntents = []string{
 	"undo", "mass.undo", // they also revert what hooks did, unlike the undo of an import
-	"recovery.confirm",           // like the apply of a review item, it repeats an edit that already has the output of the hooks
+	crm.IntentRecover, crm.IntentRecoverImport, // they repeat an edit that already has the output of the hooks
 	crm.IntentErase, "retention", // a plug-in must not prevent an erasure or copy its data
 }
 

@@ -14,9 +14,6 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// intentRecover is the intent of an edit that writes a branch's copy of a record.
-const intentRecover = "recovery.confirm"
-
 // A Recovery lists and recovers the data that a restore of the masters lost. It runs at a master, for callers who
 // have all permissions, and is safe for concurrent use.
 type Recovery struct {
@@ -240,7 +237,7 @@ func (x *confirmation) recoverItem(ctx context.Context, item *lostdata.Item) err
 }
 
 func buildRecoveryEdit(rd *app.Reader, item *lostdata.Item, ops []crm.Op, ed *app.Edit) (err error) {
-	ed.Intent, ed.Ops = intentRecover, slices.Clone(ops)
+	ed.Intent, ed.Ops = item.Intent(), slices.Clone(ops)
 	for i, op := range ops {
 		if op.Kind != crm.OpCreate && op.BaseVersion == (crm.Version{}) { // an earlier edit of this recovery created the record
 			if ed.Ops[i].BaseVersion, err = app.CurrentVersion(rd, rd.Schema().EntityByID(op.Entity), op.Record); err != nil {

@@ -98,6 +98,16 @@ func (item *Item) HasConflict() bool {
 	})
 }
 
+// Intent returns the intent for the item's ops. An imported document is imported again, so that it keeps its mark and its
+// total, and gets no taxes or prices that it did not have.
+func (item *Item) Intent() string {
+	if c := item.Changes[0]; c.Action == Create && c.source.e.Row(c.source.Record).Value(field.Imported).Bool() &&
+		c.source.e.Field(field.ImportedTotal) != nil {
+		return crm.IntentRecoverImport
+	}
+	return crm.IntentRecover
+}
+
 // Ops returns the ops that recover the item. They omit the conflicts unless overwrite is set. An op for a record
 // that did not exist has no base version.
 func (item *Item) Ops(overwrite bool) (out []crm.Op) {
