@@ -105,10 +105,11 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 }
 
 func (d *decider) checkInput(e *crm.Entity, f *crm.Field, op *crm.Op, in crm.Input) error {
+	recovers := d.env.AtMaster && d.m.Intent == crm.IntentRecover
 	switch {
 	case f == nil:
 		return reject(crm.CodeUnknownField, fmt.Sprintf("%s.%d", e.Name, in.Field), "no such field in the schema at this time")
-	case f.ID < crm.FirstField || f.ReadOnly && !f.Internal && !(f.Historical && op.Kind.MayCreate()):
+	case f.ID < crm.FirstField || f.ReadOnly && !f.Internal && !((f.Historical || recovers) && op.Kind.MayCreate()):
 		return reject(crm.CodeReadOnly, f.Name, "the field is set by the system")
 	case d.retirementApplies(f.Retired) && !in.Value.IsNull():
 		return reject(crm.CodeRetired, f.Name, "the field is retired: omit it, or ask an administrator to reactivate it")

@@ -33,8 +33,8 @@ func applyMessages(d *decide.Draft) error {
 		} else if author != nil {
 			contact = author.ID
 		}
-		if !contact.IsZero() && e.Field(field.Contact) != nil {
-			d.Set(now, e.Field(field.Contact).ID, crm.LinkValue(contact))
+		if f := e.Field(field.Contact); !contact.IsZero() && f != nil && !d.SetByOp(now, f) { // a recovery has the original
+			d.Set(now, f.ID, crm.LinkValue(contact))
 		}
 		if c == nil || c.Deleted || !d.Writable(c) {
 			continue

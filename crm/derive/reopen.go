@@ -41,8 +41,10 @@ func reopenCases(d *decide.Draft) error {
 // isFromCustomer reports whether a person outside the company wrote r, which is a case, a message or an activity.
 func (e entity) isFromCustomer(r *crm.Record) bool {
 	switch row := e.Row(r); e.name() {
-	case "case", "message":
+	case "case":
 		return strings.HasPrefix(row.Text(field.CreatedBy), crm.CustomerPrefix)
+	case "message": // an administrator creates one that is recovered
+		return strings.HasPrefix(row.Text(field.CreatedBy), crm.CustomerPrefix) || row.Text(field.From) == "customer"
 	case "activity":
 		return row.Text(field.Direction) == "in" && !slices.Contains([]string{"note", "task"}, row.Text(field.Kind)) &&
 			!slices.Contains([]string{"auto_reply", "bounce"}, row.Text(field.Automatic))

@@ -301,9 +301,15 @@ func (p *planner) mayIncludeNewEdits(s *saved, f *crm.Field, edit crm.Stamp, cur
 	return isBranch && combines && cur != nil && cur.Stamp.Rev > s.Fork && cur.Stamp.Node != edit.Node
 }
 
-// eventFields lists derived fields that record when or where something happened. Deriving them again would give
-// the time and place of the recovery.
-var eventFields = []string{field.ClosedAt, field.RespondedAt, field.ConvertedAt, field.From, field.Site, field.Snapshot}
+// eventFields lists derived fields that record when, where or by whom something was done. Deriving them again would give
+// the time, place and author of the recovery.
+var eventFields = []string{field.ClosedAt, field.RespondedAt, field.ConvertedAt, field.PausedMinutes, field.From, field.Site, field.Snapshot}
+
+// isKept reports whether a new record needs the saved value of a field that the system sets, even a read-only one, because
+// nothing else that is recovered determines it.
+func isKept(e *crm.Entity, f *crm.Field) bool {
+	return slices.Contains(eventFields, f.Name) || isOpening(f) || e.Name == "message" && f.Name == field.Contact
+}
 
 // isOpening reports whether f is an opening amount. It is derived from a value that a later payment replaces.
 func isOpening(f *crm.Field) bool {
@@ -320,13 +326,13 @@ func (p *planner) creation(c *Change) (*Change, error) {
 	c.Action, c.Title, c.rejection = Create, s.e.TitleOf(s.Record), item
 	for _, cell := range s.Cells {
 		f := s.e.FieldByID(cell.Field)
-		if f == nil || cell.Value.IsNull() || f.ReadOnly && !f.Historical && !f.Internal {
+		if f == nil || cell.Value.IsNull() {
 			continue
 		}
-		if cell.Stamp.Derived() && p.in.IsDerived(s.e, f) && !slices.Contains(eventFields, f.Name) && !isOpening(f) {
-			continue
+		isComputed := f.ReadOnly && !f.Historical && !f.Internal || cell.Stamp.Derived() && p.in.IsDerived(s.e, f)
+		if !isComputed || isKept(s.e, f) {
+			c.Fields = append(c.Fields, Value{Field: f, Saved: cell.Value})
 		}
-		c.Fields = append(c.Fields, Value{Field: f, Saved: cell.Value})
 	}
 	return c, nil
 }
