@@ -311,6 +311,25 @@ func testRecoveryKeepsImportedDocuments(t *testing.T) {
 	}
 }
 
+func TestRecovery_ReopensCase(t *testing.T) { servertest.InVirtualTime(t, testRecoveryReopensCase) }
+
+func testRecoveryReopensCase(t *testing.T) {
+	d := newRestoreDrill(t)
+	account := d.create(d.hq, "account", api.Fields{"name": "Old", "territory": "iberia"})
+	id := d.create(d.hq, "case", api.Fields{"subject": "Leak", "account": account, "status": "closed"})
+	d.backUp()
+	d.create(d.hq, "activity", api.Fields{
+		"kind": "call", "direction": "in", "subject": "It leaks again", "case": id, "at": time.Now().Format(time.RFC3339)})
+	d.converge(d.lisbon, d.porto)
+	want := d.values(d.hq)["case "+id+" status"]
+
+	d.restore()
+	d.confirm(api.RecoveryRequest{List: d.list(d.lisbon, d.porto).ID})
+	if got := d.values(d.hq)["case "+id+" status"]; got != want || got == "closed" {
+		t.Errorf("got the status %q, want the case reopened as %q", got, want)
+	}
+}
+
 // TestRecovery_LosesNothing restores a backup that lacks records and values from head office, and edits that two
 // branches made on them. After one confirmation, every node must have every value that existed before.
 func TestRecovery_LosesNothing(t *testing.T) { servertest.InVirtualTime(t, testRecoveryLosesNothing) }

@@ -209,13 +209,17 @@ func (s *saved) created() crm.Stamp {
 func (s *saved) newerCells() (out []crm.Cell) {
 	for _, c := range s.Cells {
 		f := s.e.FieldByID(c.Field)
-		if f != nil && (f.Internal || !f.ReadOnly && !f.Immutable && (!c.Stamp.Derived() || isOpening(f))) &&
+		if f != nil && (f.Internal || !f.ReadOnly && !f.Immutable && (!c.Stamp.Derived() || isOpening(f) || reopens(s.e, f))) &&
 			c.Stamp.Rev > s.Fork && !s.current.Value(c.Field).Equal(c.Value) {
 			out = append(out, c)
 		}
 	}
 	return out
 }
+
+// reopens reports whether f is the status that a customer's message derives. A recovered message describes the past, so it
+// does not reopen its case again.
+func reopens(e *crm.Entity, f *crm.Field) bool { return e.Name == "case" && f.Name == field.Status }
 
 // references returns the records that rec links to or, as a file does, names in its text fields.
 func references(schema *crm.Schema, rec *crm.Record) (out []crm.RecordRef) {
