@@ -252,7 +252,7 @@ func (t priceTerms) bookOf(price entity, r *crm.Record) string {
 }
 
 // takesPrecedence reports whether price a takes precedence over b. It prefers the customer's price book,
-// then the latest start date, then the highest minimum quantity.
+// then the latest start date, then the highest minimum quantity, then the amount that was entered last.
 func (t priceTerms) takesPrecedence(price entity, a, b *crm.Record) bool {
 	if aInBook, bInBook := t.bookOf(price, a) != "", t.bookOf(price, b) != ""; aInBook != bInBook {
 		return aInBook
@@ -260,5 +260,9 @@ func (t priceTerms) takesPrecedence(price entity, a, b *crm.Record) bool {
 	if x, y := price.value(a, field.ValidFrom), price.value(b, field.ValidFrom); !x.Equal(y) {
 		return y.IsNull() || !x.IsNull() && x.Int() > y.Int()
 	}
-	return crm.Compare(price.value(a, field.MinQuantity), price.value(b, field.MinQuantity)) > 0
+	if order := crm.Compare(price.value(a, field.MinQuantity), price.value(b, field.MinQuantity)); order != 0 {
+		return order > 0
+	}
+	x, y := price.Row(a).Cell(field.Price), price.Row(b).Cell(field.Price)
+	return x != nil && y != nil && x.Stamp.HLC > y.Stamp.HLC
 }

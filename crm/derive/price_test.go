@@ -63,6 +63,29 @@ func TestPrepare(t *testing.T) {
 	}
 }
 
+// A price list that is imported again without a key adds its prices to the old ones.
+func TestPrepare_PrefersTheLatestOfEqualPrices(t *testing.T) {
+	fx := newFixture(t)
+	fx.mustAccept(fx.do("create product/net code=NET name=Net", "create order/o account=acme currency=EUR order_date=2026-03-01"))
+	for _, c := range []struct{ edit, want string }{
+		{"create price/1 product=net price=10_EUR", "10 EUR"},
+		{"create price/2 product=net price=12_EUR", "12 EUR"},
+		{"edit price/1 price=11_EUR", "11 EUR"},
+	} {
+		fx.mustAccept(fx.do(c.edit))
+		ops := []crm.Op{fx.op("create order_line/1 order=o quantity=1 product=net")}
+		fx.view(func(tx *store.Tx) {
+			got, err := (derive.Business{}).Prepare(tx, "test", ops, crm.Value{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if price := fx.schema.Entity("order_line").InputValue(got[0].Cells, "unit_price").String(); price != c.want {
+				t.Errorf("after %s: price %q, want %q", c.edit, price, c.want)
+			}
+		})
+	}
+}
+
 func TestPrepare_PricesASavedLineOnRequest(t *testing.T) {
 	fx := newFixture(t)
 	fx.mustAccept(fx.do("create product/net code=NET name=Net unit_price=9_EUR", "create price/1 product=net price=7_EUR min_quantity=10",
