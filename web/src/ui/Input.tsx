@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { Autocomplete, Checkbox, Select, Skeleton, Textarea, TextInput } from "@mantine/core";
-import { Suspense } from "react";
+import { Suspense, useEffect, useState } from "react";
 import type { Address, Field, Money } from "../api/types";
 import { DateInput } from "./DateInput";
 import { InputAddress } from "./InputAddress";
@@ -11,6 +11,15 @@ import { type InputValue, isFinalChange, isMultiline, optionsOf } from "./inputV
 import { lazy } from "./lazy";
 
 const ChoicesInput = lazy(() => import("./ChoicesInput").then((m) => ({ default: m.ChoicesInput })));
+
+// useInputLoaded loads the code of the field's input, and reports whether that has ended. Keys that are pressed in an
+// input that is still loading are lost.
+export function useInputLoaded(field: Field): boolean {
+  const load = field.kind === "choices" ? ChoicesInput.preload : undefined;
+  const [ended, setEnded] = useState(false);
+  useEffect(() => void load?.().then(() => setEnded(true)), [load]);
+  return ended || !load;
+}
 
 interface InputProps {
   field: Field;

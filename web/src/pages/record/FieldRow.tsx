@@ -6,7 +6,7 @@ import { etagOf, pendingFieldIds, type RecordReview } from "../../api/records";
 import type { Field, Item } from "../../api/types";
 import { FieldValue } from "../../ui/FieldValue";
 import { Icon } from "../../ui/Icon";
-import { Input } from "../../ui/Input";
+import { Input, useInputLoaded } from "../../ui/Input";
 import { isMultiline, toInputValue, validateInput } from "../../ui/inputValue";
 import { SyncIndicator } from "../../ui/SyncIndicator";
 import { inGroup } from "../../ui/stages";
@@ -32,6 +32,7 @@ const hyperlinkKinds = new Set<Field["kind"]>(["email", "phone", "url", "link"])
 export function FieldRow({ field, item, editing, reviews, justSaved, pending, first }: Props) {
   const value = item[field.name];
   const text = useShownText(field, value);
+  const inputLoaded = useInputLoaded(field);
   const widthClass = isMultiline(field) || reviews.length > 0 ? css.wide : undefined;
   if (editing.isOpen(field)) {
     return (
@@ -67,6 +68,7 @@ export function FieldRow({ field, item, editing, reviews, justSaved, pending, fi
             id={editButtonID(field.name)}
             className={css.edit}
             aria-label={`${editLabel}${hyperlinkKinds.has(field.kind) ? "" : `: ${text}`}`}
+            disabled={!inputLoaded}
             onClick={() => editing.begin(field)}
           >
             {hyperlinkKinds.has(field.kind) || field.kind === "encrypted" || (value ?? "") === "" ? null : content}
