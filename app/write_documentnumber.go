@@ -11,11 +11,14 @@ import (
 
 // checkDocumentNumbers rejects a new document whose number belongs to another node's series. That replica may be
 // offline and issue the same number, and the masters would then reject its document. An edit that is
-// applied from the review queue keeps the number that its replica issued.
+// applied from the review queue keeps the number that its replica issued, and so does a recovered document.
 //
 // The check runs here because package crm/decide cannot distinguish a manually entered number from an issued
 // one.
 func (a *App) checkDocumentNumbers(unscoped *store.Reader, req crm.Request) error {
+	if req.Intent == crm.IntentRecover || req.Intent == crm.IntentRecoverImport {
+		return nil
+	}
 	reviewed, err := reviewedOps(unscoped, req)
 	if err != nil {
 		return err

@@ -248,15 +248,6 @@ func buildRecoveryEdit(rd *app.Reader, item *lostdata.Item, ops []crm.Op, ed *ap
 	if ops[0].Kind == crm.OpCreate { // another master may be recovering it too
 		ed.Guards = []crm.Guard{{Kind: crm.GuardAbsent, Entity: ops[0].Entity, Record: ops[0].Record}}
 	}
-	for _, id := range item.Rejections() { // these guards let a document keep the number that its branch issued
-		ed.Guards = append(ed.Guards, crm.Guard{
-			Kind:   crm.GuardEquals,
-			Entity: crm.EntityReview,
-			Record: id,
-			Field:  crm.ReviewStatus,
-			Value:  crm.ChoiceValue("open"),
-		})
-	}
 	return nil
 }
 

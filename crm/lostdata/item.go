@@ -41,9 +41,8 @@ type Change struct {
 	Skipped  []string // values that cannot be recovered, as "field: reason"
 
 	source     *saved
-	base       crm.Version  // of the current record
-	rejection  crm.RecordID // the review item of a rejected edit that creates the record; zero if none
-	incomplete bool         // the record cannot be created without a skipped value
+	base       crm.Version // of the current record
+	incomplete bool        // the record cannot be created without a skipped value
 }
 
 // A Value is the change of one field.
@@ -135,16 +134,6 @@ func (item *Item) Ops(overwrite bool) (out []crm.Op) {
 			add(crm.OpCreate, cells...)
 		} else if len(cells) > 0 {
 			add(crm.OpPatch, cells...)
-		}
-	}
-	return out
-}
-
-// Rejections returns the review items of the rejected edits that would have created the item's records.
-func (item *Item) Rejections() (out []crm.RecordID) {
-	for _, c := range item.Changes {
-		if !c.rejection.IsZero() && !slices.Contains(out, c.rejection) {
-			out = append(out, c.rejection)
 		}
 	}
 	return out

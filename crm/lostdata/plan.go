@@ -319,11 +319,11 @@ func isOpening(f *crm.Field) bool {
 // creation completes the change for a record that does not exist.
 func (p *planner) creation(c *Change) (*Change, error) {
 	s := c.source
-	item, rejected, err := p.v.Refused(s.Ref())
+	_, rejected, err := p.v.Refused(s.Ref())
 	if err != nil || s.Deleted || s.created().Rev <= s.Fork || p.willResend(s, s.created()) && !rejected {
 		return nil, err
 	}
-	c.Action, c.Title, c.rejection = Create, s.e.TitleOf(s.Record), item
+	c.Action, c.Title = Create, s.e.TitleOf(s.Record)
 	for _, cell := range s.Cells {
 		f := s.e.FieldByID(cell.Field)
 		if f == nil || cell.Value.IsNull() {
