@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/dedupe"
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
@@ -85,10 +84,10 @@ func mergedAccounts(v crm.View, contact crm.Row) (accounts []crm.RecordID, _ err
 	return accounts, nil
 }
 
-// isLeftAccount reports whether an account has no contact, and either the contact's name or the ID personal.
+// isLeftAccount reports whether an account has the ID personal and no contact.
 func isLeftAccount(v crm.View, contact crm.Row, id crm.RecordID, personal string) (bool, error) {
 	e := v.Schema().Entity("account")
-	if e == nil || id.IsZero() {
+	if e == nil || id.String() != personal {
 		return false, nil
 	}
 	account, err := v.Record(e.ID, id)
@@ -98,8 +97,7 @@ func isLeftAccount(v crm.View, contact crm.Row, id crm.RecordID, personal string
 	for _, err := range v.Children(crm.Child{Entity: contact.Entity, Field: contact.Field(field.Account)}, id) {
 		return false, err
 	}
-	name := dedupe.NameOf(contact.Entity, contact.Record)
-	return personal == id.String() || name != "" && name == dedupe.NormalizePersonName(e.Row(account).Text(field.Name)), nil
+	return true, nil
 }
 
 // salesDocuments are the entities whose drafts are hidden from customers.
