@@ -67,7 +67,7 @@ func TestImportArchive_UndoKeepsWhatALaterEditNeeds(t *testing.T) {
 	source := newTestNode(t)
 	addCustomer := func(name, territory string) (contact string) {
 		account, email := createRecordID(t, source, "account", "name="+name, "territory="+territory), "email="+name+"@example.com"
-		contact = createRecordID(t, source, "contact", "last_name="+name, email, "account="+account)
+		contact = createRecordID(t, source, "contact", "first_name=Ana", "last_name="+name, email, "account="+account)
 		createRecordID(t, source, "suppression", email)
 		return contact
 	}

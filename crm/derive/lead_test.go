@@ -56,7 +56,8 @@ func TestBusiness_LateEditOfALeadStaysOutOfAnotherTerritory(t *testing.T) {
 	fx.createTerritories("home", "north")
 	fx.mustAccept(fx.do("create lead/l last_name=L title=Clerk", "create account/far name=Far territory=north"))
 	seen := fx.headRev()
-	fx.mustAccept(fx.do("fill contact/new last_name=L title=Clerk account=far", "fill lead/l converted_account=far converted_contact=new"))
+	fx.mustAccept(fx.decide(1, seen, fx.opsOf("fill contact/new last_name=L title=Clerk account=far; "+
+		"fill lead/l converted_account=far converted_contact=new")...))
 	fx.versioned, fx.site = true, "york"
 	fx.writable = func(at crm.TerritoryID) bool { return at == crm.FirstTerritory }
 	if out := fx.decide(2, seen, fx.opsOf("edit lead/l title=Buyer")...); out.Kind != crm.Merged {
