@@ -43,7 +43,7 @@ type FollowUp func(a *App, c Caller, rd, unscoped *store.Reader, req *crm.Reques
 //     new documents, the [Hook] and the [FollowUp];
 //  3. step-up authentication, if the edit changes privileges;
 //  4. the default territory, inherited values, validators and normalizers, the check of entered document
-//     numbers, and the limits on attachments;
+//     numbers, and the limits on attachments; then the new value of a set becomes its removals and additions;
 //  5. field encryption, so that no plaintext reaches a disk or the network;
 //  6. audit: the entry is durable before the edit is;
 //  7. commit.
@@ -241,6 +241,11 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		}
 		if err := checkFileLimits(unscoped, c, req, a.Env().MaxFileBytes); err != nil {
 			return err
+		}
+		if c.Actor != ClusterActor { // in its erasures, a patch lists the elements to remove
+			if req.Ops, err = splitSetPatches(unscoped, req.Ops); err != nil {
+				return err
+			}
 		}
 		return a.encrypt(unscoped, &req)
 	})

@@ -54,6 +54,9 @@ func (tx *Tx) SetLineage(l crm.Lineage) error {
 // Lineage returns the lineage of the base.
 func (r *Reader) Lineage() (crm.Lineage, error) { return r.base.Lineage() }
 
+// Rev returns the revision of the base; see [Tx.Rev].
+func (r *Reader) Rev() (crm.Rev, error) { return r.base.Rev() }
+
 // NodeState returns the replication state of a node, and whether it has one.
 func (r *Reader) NodeState(n crm.NodeID) (NodeState, bool, error) { return r.base.Node(n) }
 

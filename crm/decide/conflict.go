@@ -59,7 +59,7 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	if in.Value, err = replaceDeletedSetting(d, f, in.Value); err != nil {
 		return err
 	}
-	err = d.checkInput(e, f, op, in)
+	err = d.checkInput(e, r, f, op, in)
 	if err == nil && f.Within != "" {
 		in.Value, err = resolveSetting(e, r, f, op, in.Value)
 	}
@@ -104,7 +104,7 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	return d.resolveConcurrent(i, e, r, f, *cur, in.Value, op)
 }
 
-func (d *decider) checkInput(e *crm.Entity, f *crm.Field, op *crm.Op, in crm.Input) error {
+func (d *decider) checkInput(e *crm.Entity, r *crm.Record, f *crm.Field, op *crm.Op, in crm.Input) error {
 	recovers := d.env.AtMaster && d.m.Intent == crm.IntentRecover
 	switch {
 	case f == nil:
@@ -121,6 +121,9 @@ func (d *decider) checkInput(e *crm.Entity, f *crm.Field, op *crm.Op, in crm.Inp
 		return reject(crm.CodeInvalid, f.Name, "the field is not a counter of that kind")
 	case op.Kind == crm.OpTransition && f.ConflictPolicy() != crm.Transition:
 		return reject(crm.CodeInvalid, f.Name, "the field has no transitions")
+	}
+	if op.Kind == crm.OpSetRemove && in.Value.Kind() == crm.Choices { // an element that is no longer valid can be removed
+		in.Value = crm.SetDifference(in.Value, r.Value(f.ID))
 	}
 	if err := f.Check(in.Value); err != nil {
 		return reject(crm.CodeOf(err), "", "%v", err)

@@ -25,6 +25,20 @@ func (s *testServer) wantText(t *testing.T, entity, id, text string, fields ...s
 	}
 }
 
+func TestUndo_SetPatchedWithOutdatedETag(t *testing.T) {
+	t.Parallel()
+	s := newTestServer(t, nil)
+	opened := s.mustCreate(t, "account", api.Fields{"name": "Acme", "tags": []string{"debtor", "old", "vip"}}).Item
+	_, err := s.client.Records().Patch(t.Context(), "account", opened.ID, "", api.Fields{"tags": []string{"debtor", "new", "old"}}, 0)
+	must(t, err)
+	late, err := s.client.Records().Patch(t.Context(), "account", opened.ID, opened.ETag, api.Fields{"tags": []string{"debtor", "fair", "vip"}}, 0)
+	must(t, err)
+	s.wantText(t, "account", opened.ID, "debtor;fair;new", "tags")
+	_, err = s.client.Records().Undo(t.Context(), api.UndoRequest{Node: late.Node, Seq: late.Seq}, 0)
+	must(t, err)
+	s.wantText(t, "account", opened.ID, "debtor;new;old", "tags")
+}
+
 func TestUndo_ByReceiptAndLastEdit(t *testing.T) {
 	t.Parallel()
 	s := newTestServer(t, nil)
