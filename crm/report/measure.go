@@ -190,10 +190,22 @@ func (a *exprParser) aggregate(fn Fn) (x *Expr, err error) {
 	if isTime(x.Kind) && fn != Min && fn != Max {
 		return nil, a.errorf(start, "%s takes numbers; dates support only min, max and count", fn)
 	}
+	if fn == Sum && g.Arg.readsOnlyLinkedRecords() {
+		linked := strings.ToLower(g.Arg.paths(nil)[0].Entity.Plural)
+		return nil, a.errorf(start, "this sum would count linked %s once for every record that links to them; "+
+			"report on %s instead", linked, linked)
+	}
 	if fn == Avg || fn.isQuantile() {
 		x.Kind = crm.Decimal
 	}
 	return x, a.expectClose(operatorOrClose)
+}
+
+// readsOnlyLinkedRecords reports whether x has fields, and all belong to linked records. A column of a reference table
+// does not count as one, because it describes each record that it is joined to.
+func (x *Expr) readsOnlyLinkedRecords() bool {
+	paths := x.paths(nil)
+	return len(paths) > 0 && !slices.ContainsFunc(paths, func(p *query.Path) bool { return p.Link == nil || p.Link.Key != nil })
 }
 
 func (a *exprParser) percent(fn Fn) (crm.Value, error) {

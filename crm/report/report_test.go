@@ -126,8 +126,8 @@ func TestRecordsWithoutAnAmount(t *testing.T) {
 }
 
 func TestLinkedSums(t *testing.T) {
-	def := newDataset(t).parse(t, "line", "", "sum(order.freight), max(order.freight), sum(quantity*order.freight), count", "", "", 0)
-	if got := def.LinkedSums(); !slices.Equal(got, []string{"sum(order.freight)"}) {
+	def := newDataset(t).parse(t, "line", "", "avg(order.freight), max(order.freight), sum(quantity*order.freight), count", "", "", 0)
+	if got := def.LinkedSums(); !slices.Equal(got, []string{"avg(order.freight)"}) {
 		t.Errorf("got %q", got)
 	}
 }
@@ -138,8 +138,8 @@ func TestMixedCurrencies(t *testing.T) {
 	ds.put(lineID, 1, map[string]crm.Value{"unit_price": eur("1"), "cost": crm.DecimalValue(1, 0, "USD"), "order": crm.LinkValue(id(1))})
 	ds.put(lineID, 2, map[string]crm.Value{"unit_price": eur("3"), "cost": eur("1"), "order": crm.LinkValue(id(1))})
 	ds.put(lineID, 3, map[string]crm.Value{"unit_price": eur("4"), "order": crm.LinkValue(id(1))})
-	res := ds.run(t, ds.parse(t, "line", "", "sum(unit_price-cost), sum(unit_price), sum(order.freight), count", "", "", 0))
-	want := []string{"EUR 2.00 EUR 7.00 EUR 14.00 EUR 2", "- 2.00 EUR 7.00 EUR 14.00 EUR 2"}
+	res := ds.run(t, ds.parse(t, "line", "", "sum(unit_price-cost), sum(unit_price), sum(order.freight+unit_price), count", "", "", 0))
+	want := []string{"EUR 2.00 EUR 7.00 EUR 21.00 EUR 2", "- 2.00 EUR 7.00 EUR 21.00 EUR 2"}
 	if got := res.text(); !slices.Equal(got, want) || res.MixedCurrencies != 1 {
 		t.Errorf("got %d mixed records and rows %q, want 1 and %q", res.MixedCurrencies, got, want)
 	}
@@ -188,6 +188,8 @@ func TestParseErrors(t *testing.T) {
 		{measures: "sum(cost*unit_price)", want: `1:9: two amounts of money cannot be multiplied`},
 		{measures: "sum(cost+quantity)", want: `1:9: an amount of money and a plain number`},
 		{measures: "sum(1.0123456789)", want: `"1.0123456789" is not a number`},
+		{measures: "sum(order.freight)", want: `1:5: this sum would count linked`},
+		{measures: "share(sum(order.freight*2))", want: `once for every record that links to them`},
 		{measures: "avg(order.order_date)", want: `1:5: avg takes numbers`},
 		{measures: "min(order.order_date+1)", want: `dates can only be subtracted`},
 		{measures: "sum(" + strings.Repeat("(", 65) + "1" + strings.Repeat(")", 65) + ")", want: `more than 64 levels`},
@@ -307,7 +309,7 @@ func randomReport(t *testing.T, ds *dataset, g generator) *Report {
 	}
 	measures := []string{
 		"count as n", "sum(quantity)", "sum(quantity*unit_price)", "sum(quantity*unit_price*(1-discount))",
-		"avg(unit_price-cost)", "min(weight*weight-discount)", "max(cost)", "count(weight*price)", "sum(order.freight)",
+		"avg(unit_price-cost)", "min(weight*weight-discount)", "max(cost)", "count(weight*price)", "avg(order.freight)",
 		"avg(price+0.5)", "max(order.order_date)", "min(order.placed_at)", "sum(quantity*2-1)", "avg(quantity)",
 	}
 	leaves := []string{
@@ -480,7 +482,7 @@ func TestSparseGroups(t *testing.T) {
 			"quantity": crm.IntegerValue(g.Int64N(9) << g.IntN(40)),
 		})
 	}
-	def := ds.parse(t, "line", "note,order.number,quantity", "count as n,sum(order.freight),max(quantity)", `order.region == "a" && quantity > 0`, "", 0)
+	def := ds.parse(t, "line", "note,order.number,quantity", "count as n,avg(order.freight),max(quantity)", `order.region == "a" && quantity > 0`, "", 0)
 	ts := NewTables(ds.schema)
 	ds.fill(ts, ts.Extend(def.Needs()))
 	if space := newSpaceOf(ts, def); space.dense {

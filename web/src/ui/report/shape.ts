@@ -170,7 +170,7 @@ export function drillDownOf(shape: Shape, row: Row, measure?: Header): DrillDown
   if (row.filter !== row.groupFilter || row.currency) having.push(equalsFilter("text", "currency", row.currency));
   const measures = [
     condition ? `count(where ${condition}) as n` : "count as n",
-    ...shape.amounts.map((a) => `sum(${a})`),
+    ...shape.amounts.map((a) => `max(${a})`),
   ];
   return {
     lookup: {
