@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -18,8 +19,8 @@ func isPhoneNumber(s string) bool {
 	return len(s) > 1 && s[0] == '+' && strings.Trim(s[1:], "0123456789 ") == ""
 }
 
-// EscapeFormula prefixes a quote to text that a spreadsheet might treat as a formula. An import removes
-// the quote.
+// EscapeFormula prefixes a quote to text that a spreadsheet might treat as a formula. An import of an export
+// removes the quote.
 func EscapeFormula(s string, k crm.Kind) string {
 	if !needsEscaping(s) || k == crm.Phone && isPhoneNumber(s) {
 		return s
@@ -41,4 +42,23 @@ func unescapeFormula(s string) string {
 		return s[1:]
 	}
 	return s
+}
+
+// isOwnFile reports whether a CSV file with this header is an export or a file of failed rows, whose cells are escaped.
+func isOwnFile(header []string) bool {
+	return slices.Contains(header, "id") || slices.Contains(header, ErrorColumns[0])
+}
+
+// keepQuotes escapes the cells of another program's file, so that unescapeFormula leaves their text as it was. Signed
+// numbers and phone numbers are the exception, because many programs put a quote before them.
+func keepQuotes(cells []string) {
+	for i, c := range cells {
+		c = strings.TrimSpace(c)
+		if !strings.HasPrefix(c, "'") || !needsEscaping(c) {
+			continue
+		}
+		if isNumber := strings.ContainsAny(c, "0123456789") && strings.Trim(c[1:], "+-0123456789 ().,") == ""; !isNumber {
+			cells[i] = "'" + c
+		}
+	}
 }

@@ -174,8 +174,12 @@ func openTable(ctx context.Context, name, entity string, r io.Reader, opts fileO
 			return nil, err
 		}
 		t := &fileTable{header: s.header, comma: []rune(s.delimiter)[0], csv: s}
+		isEscaped := isOwnFile(s.header)
 		t.next = func() (fileRow, error) {
 			row, err := nextNonEmpty(s.next)
+			if !isEscaped {
+				keepQuotes(row.cells)
+			}
 			return t.fit(row), err
 		}
 		return t, nil

@@ -308,6 +308,14 @@ func TestImportAddresses(t *testing.T) {
 	}
 }
 
+func TestImportKeepsApostrophesOfOtherFiles(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id,name,description,phone\nA,Acme,'=x,'+47 22 12 34 56\n"))
+	got := mustRun(t, d, "export", "account", "-o", "json")
+	wantSubstrings(t, got, `"'=x"`, `"+47 22 12 34 56"`)
+}
+
 func TestExportRoundTrip(t *testing.T) {
 	t.Parallel()
 	d := newTestNode(t)
