@@ -78,6 +78,13 @@ func NewRates(all iter.Seq[Rate]) *Rates {
 // A Factor converts an amount to another currency by multiplying by Num/Den.
 type Factor struct{ Num, Den uint64 }
 
+// Equal reports whether f and g are the same ratio.
+func (f Factor) Equal(g Factor) bool {
+	fHigh, fLow := bits.Mul64(f.Num, g.Den)
+	gHigh, gLow := bits.Mul64(g.Num, f.Den)
+	return fHigh == gHigh && fLow == gLow
+}
+
 // A leg is one step of a conversion route. It holds the direct and inverse rates between two currencies.
 type leg struct {
 	direct, inverse []datedRate

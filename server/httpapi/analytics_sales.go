@@ -19,6 +19,8 @@ func salesAnalysisRoutes(cfg *Config) []route {
 			handleCall(cfg.Reports.Targets).withQueryMetrics("report"), "Get won, pipeline and target for each salesperson"),
 		newRoute("GET /api/v1/analytics/receivables", "analyze_receivables", staff, app.AuditRead,
 			handleRead("report", sales.Receivables), "Get what each customer owed on a day, by age"),
+		newRoute("GET /api/v1/analytics/outdated-rates", "analyze_outdated_rates", staff, app.AuditRead,
+			handleRead("report", sales.OutdatedRates), "List the invoices that were issued at an outdated exchange rate"),
 		newRoute("PUT /api/v1/analytics/targets", "set_target", staff, app.AuditEdit,
 			handleCall(reports.SetTarget), "Set or remove a user's monthly target"),
 	}

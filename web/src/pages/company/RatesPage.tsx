@@ -2,11 +2,10 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Card, Fieldset, Group, Select, SimpleGrid, Stack, Text, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useMemo, useState } from "react";
-import { fetchPage } from "../../api/client";
+import { api, fetchPage } from "../../api/client";
 import { queryClient, useCompanyCurrency, useEntity } from "../../api/hooks";
 import { createRecord, etagOf, updateRecord } from "../../api/records";
-import type { Field, Item, Money } from "../../api/types";
-import { fetchAll } from "../../api/users";
+import type { Field, Item } from "../../api/types";
 import { isoDate } from "../../ui/dates";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
@@ -87,34 +86,7 @@ async function saveRate(base: string, currency: string, day: string, rate: strin
   await queryClient.invalidateQueries({ queryKey: ["list"] }); // any list or total may depend on the rate
 }
 
-// isSameRate compares a rate at issue, such as "1 EUR = 1.10 USD", with a rate from base. Either side may come first.
-function isSameRate(text: string, base: string, rate: number): boolean {
-  const [left, currency, , right] = text.split(" ");
-  const ratio = Number(right) / Number(left);
-  return Math.abs((currency === base ? ratio : 1 / ratio) / rate - 1) < 1e-12;
-}
-
 const recentDays = 92; // a branch that was offline can deliver an invoice long after its rate was replaced
-
-// invoicesWithOtherRate returns the invoices since a day that were issued with another rate than their date now has.
-async function invoicesWithOtherRate(base: string, since: string, signal: AbortSignal): Promise<Item[]> {
-  const filter = `status == "issued" && payment_status != "credited" && issued_rate != null && invoice_date >= date("${since}")`;
-  const fields = "number,invoice_date,total,issued_rate";
-  const invoices = await fetchAll("invoice", { filter, fields, sort: "-invoice_date" }, signal);
-  const currencyOf = (invoice: Item) => (invoice.total as Money | undefined)?.currency ?? base;
-  const rates: Item[] = []; // the latest first, for each currency
-  for (const currency of new Set(invoices.map(currencyOf))) {
-    const later = `base == "${base}" && currency == "${currency}" && valid_from > date("${since}")`;
-    rates.push(...(await fetchAll("exchange_rate", { filter: later, sort: "-valid_from" }, signal)));
-    const first = await rateOn(base, currency, since);
-    if (first) rates.push(first);
-  }
-  return invoices.filter((invoice) => {
-    const day = String(invoice.invoice_date);
-    const current = rates.find((r) => r.currency === currencyOf(invoice) && String(r.valid_from) <= day);
-    return current && !isSameRate(String(invoice.issued_rate), base, Number(current.rate));
-  });
-}
 
 const maxListed = 50;
 
@@ -124,7 +96,7 @@ function KeptRates({ base, day }: { base: string; day?: string }) {
   const since = day && day < recent ? day : recent;
   const { data, error } = useQuery({
     queryKey: ["list", "invoice", "kept rates", base, since],
-    queryFn: ({ signal }) => invoicesWithOtherRate(base, since, signal),
+    queryFn: async ({ signal }) => (await api.get("/analytics/outdated-rates", { query: { since }, signal })).items,
     enabled: useEntity("invoice") !== undefined,
   });
   if (!data?.length) return <ErrorAlert error={error} />;
@@ -132,8 +104,8 @@ function KeptRates({ base, day }: { base: string; day?: string }) {
     <Alert color="orange" title={i18n.t("These invoices keep the rate that they were issued with")}>
       {i18n.t("To correct one, void or credit it, and issue it again.")}
       <Rows>
-        {data.slice(0, maxListed).map((r) => (
-          <Row key={r.id} to={`/invoice/${r.id}`} title={String(r.number ?? "")} end={String(r.issued_rate ?? "")} />
+        {data.slice(0, maxListed).map(({ invoice, issued_rate }) => (
+          <Row key={invoice.id} to={`/invoice/${invoice.id}`} title={invoice.title ?? ""} end={issued_rate} />
         ))}
       </Rows>
       {data.length > maxListed && "…"}
