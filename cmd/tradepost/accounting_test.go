@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -54,5 +55,36 @@ func TestAccounting_ReportsAgreeWithTheDocuments(t *testing.T) {
 		"Invoiced by territory": {"paris", "120.05"}, "Credited by territory": {"paris", "120.05"},
 	} {
 		wantContains(t, mustRun(t, d, "report", "run", name), texts...)
+	}
+}
+
+// An overpayment is moved to an invoice that was issued at another rate.
+func TestAccounting_MovedCreditIsNotMoneyReceived(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	mustRun(t, d, "schema", "field", "edit", "exchange_rate", "base", "--default", "USD")
+	createRecord(t, d, "exchange_rate", "currency=GBP", "valid_from=2026-09-01", "rate=0.5")
+	acme := createRecord(t, d, "account", "name=Acme", "currency=EUR").ID
+	issue := func(day, rate string) string {
+		createRecord(t, d, "exchange_rate", "currency=EUR", "valid_from="+day, "rate="+rate)
+		id := createRecord(t, d, "invoice", "account="+acme, "invoice_date="+day).ID
+		createRecord(t, d, "invoice_line", "invoice="+id, "quantity=1", "unit_price=100 EUR")
+		mustRun(t, d, "record", "update", "invoice", id, "status=issued")
+		return id
+	}
+	from, to := issue("2026-09-01", "0.8"), issue("2026-09-20", "0.5")
+	createRecord(t, d, "payment", "invoice="+from, "payment_date=2026-09-25", "amount=140 EUR")
+	before := mustRun(t, d, "report", "run", "Payments by month")
+	createRecord(t, d, "payment", "invoice="+from, "payment_date=2026-10-02", "amount=-40 EUR", "method=moved_credit")
+	createRecord(t, d, "payment", "invoice="+to, "payment_date=2026-10-02", "amount=40 EUR", "method=moved_credit")
+
+	for currency, want := range map[string]string{"EUR": "EUR 140.00 EUR", "USD": "USD 175.00 USD", "GBP": "GBP 87.50 GBP"} {
+		if got := reportRow(t, d, "report", "payment", "--currency", currency, "--measure", "sum(amount)"); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	after := mustRun(t, d, "report", "run", "Payments by month")
+	if wantContains(t, after, "140.00"); strings.Count(after, "\n") != strings.Count(before, "\n") {
+		t.Errorf("the move added a month: got\n%s\nwant\n%s", after, before)
 	}
 }

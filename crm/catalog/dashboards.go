@@ -21,6 +21,7 @@ const (
 	placedOrders      = `!(status in ["draft", "cancelled"])`
 	unpaidInvoices    = `status == "issued" && balance > 0`
 	issued            = `status == "issued"`
+	moneyReceived     = `(invoice != null || historical != true) && method != "moved_credit"`
 )
 
 // A customer's balance is the balance of the OutstandingInvoices, which include those that were overpaid, less the
@@ -110,7 +111,7 @@ var builtinDashboards = []struct {
 		{"Invoiced by month", "invoice", "invoice_date:month as month", netAndTax + toDate, issued, "", "-month", "table", 2},
 		{"Credited by month", "credit_note", "credit_date:month as month", netAndTax + toDate, issued, "", "-month", "table", 2},
 		{"Payments by month", "payment", "payment_date:month as month", "sum(amount), count, running(sum(amount)) as to_date",
-			"invoice != null || historical != true", "", "-month", "table", 2},
+			moneyReceived, "", "-month", "table", 2},
 		{"Unallocated payments", "payment", "account", "sum(amount), count", UnallocatedPayments, "", "", "table", 2},
 		{"Tax invoiced by rate", "invoice_line", eachTax, taxByRate, "invoice." + issued, "invoice.invoice_date:last_month", "", "table", 2},
 		{"Tax credited by rate", "credit_note_line", eachTax, taxByRate, "credit_note." + issued, "credit_note.credit_date:last_month", "", "table", 2},

@@ -5,7 +5,8 @@ import "github.com/tradepost-crm/tradepost/crm"
 // payment is a payment received from an account, or a refund if negative. It may be allocated to one
 // invoice of that account. The account is not marked as required, because package derive fills it in from
 // the invoice. A payment is kept when its invoice is deleted, because deleting an invoice does not undo the
-// transfer of money.
+// transfer of money. Credit is moved between invoices by a refund and a payment of the same day, both with the
+// method moved_credit.
 func payment() *crm.Entity {
 	return &crm.Entity{ID: Payment, Name: "payment", Label: "Payment", Plural: "Payments",
 		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
@@ -18,7 +19,8 @@ func payment() *crm.Entity {
 			link(19, "invoice", "Invoice", "invoice", alias("InvoiceId", "InvoiceNumber", "Invoice.InvoiceNumber")),
 			date(20, "payment_date", "Date", required, indexed, alias("Paid on", "Value date")),
 			money(21, "amount", "Amount", required, alias("Payment amount", "Amount paid")),
-			choice(22, "method", "Method", indexed, options("cash", "card", "transfer", "direct_debit", "cheque", "other"), alias("Payment method", "Paid by")),
+			choice(22, "method", "Method", indexed, options("cash", "card", "transfer", "direct_debit", "cheque", "other", "moved_credit"),
+				alias("Payment method", "Paid by")),
 			text(23, "reference", "Reference", searchable, maxBytes(255), alias("Bank reference", "Remittance information", "Check number", "Cheque number")),
 			text(24, "description", "Description", alias("Notes", "Comments", "Remarks")),
 			encrypted(25, "bank_account", "Bank account", indexed, maxBytes(42), format(crm.FormatIBAN), alias("IBAN", "Payer account")),

@@ -17,6 +17,7 @@ type Conversion struct {
 	Date        *query.Path // the date whose exchange rate applies
 	ownDate     *query.Path // replaces an empty Date, as for a payment without an invoice; may be nil
 	issuedRate  *query.Path // the text of a money.FixedRate, which has priority over the dates; may be nil
+	method      *query.Path // of a payment; moved credit has the rate of its own date; may be nil
 	today       crm.Value   // replaces empty dates; may be Null
 	rateColumns []Need      // the base, currency, valid_from and rate columns of exchange_rate, in that order
 }
@@ -35,8 +36,8 @@ func (r *Report) GroupsByCurrency() bool {
 // selects each record's exchange rate: a field of the record or of a linked one. If it is empty, today's rate applies.
 //
 // By default, an invoice and its lines, credit notes and payments use the rate that the invoice was issued with, or else
-// that of its date. Other records use their first date field. If there is none, a line item uses its document's, and any
-// other record uses its creation date.
+// that of its date. Moved credit uses its own date, so that its refund and its payment cancel out. Other records use their
+// first date field. If there is none, a line item uses its document's, and any other record uses its creation date.
 func (r *Report) Convert(schema *crm.Schema, currency, date string) error {
 	const op = "convert amounts"
 	fail := func(item, message string) error {
@@ -64,6 +65,9 @@ func (r *Report) Convert(schema *crm.Schema, currency, date string) error {
 			c.Date, c.ownDate = p, c.Date
 		}
 		c.issuedRate = optionalPath(schema, r.Entity, prefix+field.IssuedRate, crm.Text)
+		if r.Entity.Name == "payment" {
+			c.method = optionalPath(schema, r.Entity, field.Method, crm.Choice)
+		}
 	}
 	if c.rateColumns = exchangeRateColumns(schema); c.rateColumns == nil {
 		return fail("currency", "this cluster does not support exchange rates yet; upgrade all masters first")
@@ -87,7 +91,7 @@ func optionalPath(schema *crm.Schema, e *crm.Entity, text string, kind crm.Kind)
 
 // paths returns the paths that are read to convert the values at the given ones.
 func (c *Conversion) paths(values []*query.Path) []*query.Path {
-	out := []*query.Path{c.Date, c.ownDate, c.issuedRate}
+	out := []*query.Path{c.Date, c.ownDate, c.issuedRate, c.method}
 	for _, p := range values {
 		out = append(out, subtotalSiblings(p)...)
 	}

@@ -27,6 +27,7 @@ type conversion struct {
 	targetCode        uint16       // code of the target currency; noCode if no amount uses it
 	dates, ownDates   *rateDates   // ownDates may be nil
 	issued            *issuedRates // may be nil
+	methods           *column      // of payments; may be nil
 	exchanges         []money.Exchange
 	factors           []money.Factor
 	unratedByCurrency map[uint16]*Unrated
@@ -80,6 +81,9 @@ func (r *run) newConversion(def *Conversion) *conversion {
 	if def.issuedRate != nil {
 		link, texts := r.primary.resolve(def.issuedRate)
 		c.issued = &issuedRates{link, texts, make([]issuedRate, len(texts.dict))}
+	}
+	if def.method != nil {
+		_, c.methods = r.primary.resolve(def.method)
 	}
 	return c
 }
@@ -143,11 +147,12 @@ func (r *run) resolveRates(rows, slots []uint32) (_, _ []uint32) {
 			r.mixedCurrencyCount++
 			continue
 		case hasAmount && currency != c.targetCode:
-			if factorIndex = r.issuedFactor(row, currency); factorIndex != noRate {
+			isMovedCredit := c.methods != nil && c.methods.value(row).Str() == "moved_credit"
+			if factorIndex = r.issuedFactor(row, currency); factorIndex != noRate && !isMovedCredit {
 				break
 			}
 			dates := c.dates
-			if dates.codes[i] == 0 && c.ownDates != nil {
+			if (dates.codes[i] == 0 || isMovedCredit) && c.ownDates != nil {
 				dates = c.ownDates
 			}
 			if factorIndex = c.lookUpFactor(dates, dates.codes[i], currency); factorIndex == noRate {

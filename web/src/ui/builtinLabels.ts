@@ -115,6 +115,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Month", message: "Month" });
   i18n.t({ id: "choice/Monthly", message: "Monthly" });
   i18n.t({ id: "choice/Most likely", message: "Most likely" });
+  i18n.t({ id: "choice/Moved credit", message: "Moved credit" });
   i18n.t({ id: "choice/NPS", message: "NPS" });
   i18n.t({ id: "choice/Negotiation", message: "Negotiation" });
   i18n.t({ id: "choice/Net 14", message: "Net 14" });

@@ -12,7 +12,8 @@ import { ActionDialog } from "../../ui/form/ActionDialog";
 import { formatMoney } from "../../ui/Value";
 
 // MoveCreditDialog pays another invoice of the customer with what was overpaid on this one. It records a refund and a
-// payment of the same amount in one edit, so the customer's balance does not change.
+// payment of the same amount in one edit, so the customer's balance does not change. Their method tells reports that no
+// money was received.
 export default function MoveCreditDialog({ invoice, onClose }: { invoice: Item; onClose: () => void }) {
   const { amount: balance, currency } = invoice.balance as Money;
   const link = invoice.account as string | { id: string };
@@ -38,7 +39,13 @@ export default function MoveCreditDialog({ invoice, onClose }: { invoice: Item; 
     const payment = (record: string, on: Item, signed: string) => ({
       entity: "payment",
       record,
-      fields: { invoice: on.id, amount: { amount: signed, currency }, payment_date: isoDate(new Date()), reference },
+      fields: {
+        invoice: on.id,
+        amount: { amount: signed, currency },
+        payment_date: isoDate(new Date()),
+        method: "moved_credit",
+        reference,
+      },
     });
     await createAll("payment.create", [payment(refundID, invoice, `-${amount}`), payment(paymentID, target, amount)]);
     queryClient.invalidateQueries({ queryKey: ["list"] });

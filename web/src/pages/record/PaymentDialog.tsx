@@ -83,7 +83,7 @@ export function PaymentDialog({ invoice, refund, onClose }: Props) {
           {fields.map((f) => (
             <Input
               key={f.name}
-              field={f}
+              field={{ ...f, options: f.options?.filter((o) => o.value !== "moved_credit") }}
               value={inputs[f.name] ?? null}
               onChange={(value) => setTyped({ ...typed, [f.name]: value })}
               error={errors[f.name]}
