@@ -39,7 +39,6 @@ export const settingsPages = (): SettingsPage[] => [
     group: "general",
     icon: "coin",
     label: i18n.t("Exchange rates"),
-    privilege: "administer",
   },
   {
     to: "/admin/users",

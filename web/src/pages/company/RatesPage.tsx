@@ -3,6 +3,7 @@ import { Alert, Button, Card, Fieldset, Group, Select, SimpleGrid, Stack, Text, 
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useMemo, useState } from "react";
 import { api, fetchPage } from "../../api/client";
+import { useHasPrivilege } from "../../api/currentUser";
 import { queryClient, useCompanyCurrency, useEntity } from "../../api/hooks";
 import { createRecord, etagOf, updateRecord } from "../../api/records";
 import type { Field, Item } from "../../api/types";
@@ -19,15 +20,17 @@ import { Row, Rows } from "../../ui/Rows";
 import { formatDecimal, textOf } from "../../ui/Value";
 import { currencyOptions } from "./options";
 
-// RatesPage enters exchange rates against the company's currency, and lists the latest ones.
+// RatesPage lists the latest exchange rates and the invoices with an outdated one. Admins can also enter rates.
 export function RatesPage() {
   const entity = useEntity("exchange_rate");
   const base = useCompanyCurrency();
+  const isAdmin = useHasPrivilege("administer");
   const { data, error } = useQuery({
     queryKey: ["list", "exchange_rate", "latest"],
     queryFn: ({ signal }) => fetchPage("exchange_rate", { sort: "-valid_from,currency" }, signal),
   });
   const [dateField, rateField] = entity ? fieldsNamed(entity, ["valid_from", "rate"]) : [];
+  if (error && !entity) return <Alert color="blue" title={i18n.t("You do not have access to this page")} />;
   if (!dateField || !rateField) return error ? <ErrorAlert error={error} /> : <RowsSkeleton />;
   return (
     <Stack maw={720} gap="sm">
@@ -37,11 +40,8 @@ export function RatesPage() {
         {i18n.t("Prices and totals use the rate of the record’s date. Filters, sorting, and rules use today’s rate.")}
       </Text>
       <HeadOfficeNotice reason="" />
-      {base ? (
-        <RateForm base={base} dateField={dateField} />
-      ) : (
-        <Alert>{i18n.t("First choose your currency under Settings > Company.")}</Alert>
-      )}
+      {base && (isAdmin ? <RateForm base={base} dateField={dateField} /> : <KeptRates base={base} />)}
+      {!base && isAdmin && <Alert>{i18n.t("First choose your currency under Settings > Company.")}</Alert>}
       <ErrorAlert error={error} />
       {data && data.items.length > 0 && (
         <Panel
