@@ -2,13 +2,15 @@ import { i18n } from "@lingui/core";
 import { Select, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { queryClient } from "../../api/hooks";
+import { queryClient, useEntity } from "../../api/hooks";
 import { createAll, newID } from "../../api/records";
 import type { Item, Money } from "../../api/types";
 import { fetchAll } from "../../api/users";
 import { isoDate } from "../../ui/dates";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
+import { Input } from "../../ui/Input";
+import { fieldsNamed } from "../../ui/labels";
 import { formatMoney } from "../../ui/Value";
 
 // MoveCreditDialog pays another invoice of the customer with what was overpaid on this one. It records a refund and a
@@ -25,6 +27,9 @@ export default function MoveCreditDialog({ invoice, onClose }: { invoice: Item; 
     queryFn: ({ signal }) => fetchAll("invoice", { filter, fields: "number,balance", sort: "invoice_date" }, signal),
   });
   const [chosen, setChosen] = useState<string | null>(null);
+  const paymentEntity = useEntity("payment");
+  const [dateField] = paymentEntity ? fieldsNamed(paymentEntity, ["payment_date"]) : [];
+  const [day, setDay] = useState(() => isoDate(new Date()));
   const [refundID] = useState(newID);
   const [paymentID] = useState(newID);
   const target = targets?.find((t) => t.id === chosen) ?? targets?.[0];
@@ -42,7 +47,7 @@ export default function MoveCreditDialog({ invoice, onClose }: { invoice: Item; 
       fields: {
         invoice: on.id,
         amount: { amount: signed, currency },
-        payment_date: isoDate(new Date()),
+        payment_date: day || null,
         method: "moved_credit",
         reference,
       },
@@ -64,6 +69,7 @@ export default function MoveCreditDialog({ invoice, onClose }: { invoice: Item; 
             value={target.id}
             onChange={setChosen}
           />
+          {dateField && <Input field={dateField} value={day} onChange={(value) => setDay(String(value ?? ""))} />}
           <Text size="sm">{`${i18n.t("Amount")}: ${formatMoney({ amount, currency })}`}</Text>
         </>
       )}
