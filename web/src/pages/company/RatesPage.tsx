@@ -119,18 +119,24 @@ function RateForm({ base, dateField }: { base: string; dateField: Field }) {
   const [currency, setCurrency] = useState<string | null>(null);
   const [rate, setRate] = useState("");
   const [day, setDay] = useState(() => isoDate(new Date()));
-  const entered = { base, currency: currency ?? "", day, rate: parseNumber(rate) ?? rate };
+  const [isSwapped, setIsSwapped] = useState(false); // the rate is the price of the foreign currency
+  const from = isSwapped ? (currency ?? "") : base;
+  const to = isSwapped ? base : (currency ?? "");
+  const entered = { day, rate: parseNumber(rate) ?? rate };
   const [unusual, setUnusual] = useState<Item>(); // the previous rate, while the user confirms a large change
   const [saved, setSaved] = useState<typeof entered>();
   const store = async (previous?: Item) => {
-    await saveRate(base, entered.currency, day, entered.rate, previous);
+    await saveRate(from, to, day, entered.rate, previous);
     setSaved(entered);
     setRate("");
   };
   const save = useMutation({
     mutationFn: async () => {
       setSaved(undefined);
-      const previous = await rateOn(base, entered.currency, day);
+      const [previous, opposite] = await Promise.all([rateOn(from, to, day), rateOn(to, from, day)]);
+      // Of two rates for one day, each would apply in only one direction.
+      if (opposite?.valid_from === day && previous?.valid_from !== day)
+        throw new Error(i18n.t("This date has a rate in the other direction. Swap the currencies to correct it."));
       if (differsALot(Number(previous?.rate), Number(entered.rate))) setUnusual(previous);
       else await store(previous);
     },
@@ -162,7 +168,7 @@ function RateForm({ base, dateField }: { base: string; dateField: Field }) {
                 inputMode="decimal"
                 autoComplete="off"
                 label={i18n.t("Rate")}
-                description={`1 ${base} = ${rate || "…"} ${currency ?? ""}`}
+                description={`1 ${from || "…"} = ${rate || "…"} ${to}`}
                 inputWrapperOrder={["label", "input", "description"]}
                 value={rate}
                 onChange={(e) => setRate(e.currentTarget.value)}
@@ -173,6 +179,9 @@ function RateForm({ base, dateField }: { base: string; dateField: Field }) {
             <Group>
               <Button type="submit" loading={save.isPending}>
                 {i18n.t("Save rate")}
+              </Button>
+              <Button variant="default" onClick={() => setIsSwapped(!isSwapped)}>
+                {i18n.t("Swap currencies")}
               </Button>
               <Text role="status" size="sm">
                 {saved && !rate && i18n.t("Saved")}
