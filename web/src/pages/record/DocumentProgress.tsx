@@ -244,6 +244,13 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
           onClose={() => setDialog(undefined)}
         >
           <Text size="sm">{i18n.t("This cannot be undone.")}</Text>
+          {document.name === "invoice" && item.status === "issued" && (
+            <Text size="sm">
+              {i18n.t(
+                "Voiding also removes the invoice from past figures. If its month is closed, create a credit note instead.",
+              )}
+            </Text>
+          )}
         </ActionDialog>
       )}
       {dialog === "credit" && toCredit && (
