@@ -189,8 +189,8 @@ func clearCompactionMarker(b metaTx, expected []byte) error {
 // redactOrphans redacts the decided mutations in the tail that contain erased data or are orphans. An
 // orphan changes a record that is no longer on this node, and contains that record's values. Sequence
 // numbers are kept, so that masters restored from an older backup can continue the chain. Mutations that
-// restored masters have lost are not redacted, because they must still be resent. Nor is a rejected mutation
-// whose values are in a review item on this node anyway.
+// restored masters have lost are not redacted, because they must still be resent. Nor is a rejected or parked
+// mutation whose values are in a review item on this node anyway: its records may never have existed.
 func (pg *purger) redactOrphans() error {
 	return pg.files.journal.Update(func(j *store.JournalTx) error {
 		return pg.files.base.View(func(tx *store.Tx) error {
@@ -198,7 +198,7 @@ func (pg *purger) redactOrphans() error {
 			if err != nil {
 				return err
 			}
-			rejected, err := editsInReview(tx, isUnchangedRejection)
+			held, err := editsInReview(tx, holdsWholeEdit)
 			if err != nil {
 				return err
 			}
@@ -214,7 +214,7 @@ func (pg *purger) redactOrphans() error {
 				if err != nil {
 					return err
 				}
-				if hasErasedData || orphan && !rejected[mutationID{pg.cfg.ID.Node, e.Seq}] {
+				if hasErasedData || orphan && !held[mutationID{pg.cfg.ID.Node, e.Seq}] {
 					orphans = append(orphans, e.Seq)
 				}
 			}
@@ -317,10 +317,18 @@ type mutationID struct {
 	seq  crm.Seq
 }
 
-// isUnchangedRejection reports whether a review item is about a rejected edit, and has not been resolved or erased.
-func isUnchangedRejection(item *crm.Record) bool {
-	kind := item.Cell(crm.ReviewKind)
-	return kind != nil && kind.Value.Str() == "rejected" && kind.Stamp.Rev == item.Stamp.Rev
+// holdsWholeEdit reports whether a review item has the values of an edit of which no part took effect. A resolved item
+// keeps them, and restored masters need the edit again because they have lost the resolution too.
+func holdsWholeEdit(item *crm.Record) bool {
+	outcome := crm.Outcome{Code: crm.Code(item.Value(crm.ReviewCode).Str())}
+	switch item.Value(crm.ReviewKind).Str() {
+	case "rejected":
+		outcome.Kind = crm.Rejected
+	case "parked":
+		outcome.Kind = crm.Parked
+	}
+	hasValues := !item.Value(crm.ReviewOps).IsNull() || item.Value(crm.ReviewStatus).Str() == "open" // the ops may not fit
+	return !outcome.Applied() && hasValues && !item.Deleted && item.ErasureRev() == 0
 }
 
 // editsInReview returns the mutations that have a matching review item on this node. A nil match accepts every item.

@@ -258,6 +258,68 @@ func TestSecondCopy_AfterRestoreAndExpiry(t *testing.T) {
 	})
 }
 
+// The records of held edits do not exist, but a purge must not take them for records that have left the branch.
+func TestSecondCopy_KeepsHeldEdits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	for _, action := range []string{"apply", "dismiss"} {
+		t.Run(action, func(t *testing.T) {
+			runCopyDrill(t, func(d *copyDrill) { testKeepsHeldEdits(d, action) })
+		})
+	}
+}
+
+func testKeepsHeldEdits(d *copyDrill, action string) {
+	ctx := d.Context()
+	purge := func() {
+		moved := d.hq.Create(d, "account", api.Fields{"name": "Moved", "territory": "iberia"})
+		d.branch.Sync(d, d.hq)
+		d.hq.Patch(d, "account", moved, api.Fields{"territory": "andes"})
+		d.branch.Sync(d, d.hq)
+		servertest.PassTime(70 * time.Second) // the branch compacts once a minute
+	}
+	resolveWork := func(action string) {
+		page, err := d.hq.Client.Reviews().Page(ctx, client.ReviewQuery{})
+		must(d, err)
+		i := slices.IndexFunc(page.Items, func(item api.ReviewItem) bool { return item.Work != nil })
+		if i < 0 {
+			d.Fatalf("no work is held: %+v", page.Items)
+		}
+		_, err = d.hq.Client.Reviews().Resolve(ctx, page.Items[i].ID, action, 0)
+		must(d, err)
+	}
+	_, err := d.hq.Client.Territories().Add(ctx, "andes", "Andes", 0)
+	must(d, err)
+	d.branch.Reconnect(d)
+	user := d.hq.Create(d, "user", api.Fields{"name": "Ivo", "email": "ivo@example.com", "roles": []string{"sales"}, "site": "lisbon"})
+	d.branch.Sync(d, d.hq)
+	ivo := d.branch.ClientOf(d, user)
+	d.branch.Sync(d, d.hq)
+	d.branch.Disconnect(d)
+	account, err := ivo.Records().Create(ctx, "account", api.Fields{"name": "Bilge"}, 0)
+	must(d, err)
+	_, err = ivo.Records().Create(ctx, "contact", api.Fields{"last_name": "Reis", "account": account.Item.ID}, 0)
+	must(d, err)
+	d.hq.Patch(d, "user", user, api.Fields{"active": false})
+	snapshot := d.hq.SaveSnapshot(d)
+
+	d.branch.Reconnect(d)
+	purge()
+	resolveWork(action)
+	purge()
+	d.branch.Stop()
+	d.hq.Stop()
+	_, err = recovery.Restore(ctx, d.hq.Settings, snapshot, servertest.Env())
+	must(d, err)
+	d.hq.Restart(d)
+	_, err = d.tryImport(d.disk, time.Time{})
+	must(d, err)
+	resolveWork("apply")
+	d.hq.WantCount(d, "account", `name == "Bilge"`, 1)
+	d.hq.WantColumn(d, "contact", "", "last_name", "Reis")
+}
+
 // A later backup has made the branch drop its first edit, and the admin restores the older one.
 func TestSecondCopy_DoesNotReachTheRestoredBackup(t *testing.T) {
 	runCopyDrill(t, func(d *copyDrill) {
