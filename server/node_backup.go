@@ -165,8 +165,12 @@ func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, err
 		return backup.Snapshot{}, err
 	}
 	var files []blob.ID
+	var lineage crm.Lineage
 	content := master.BackupContent{
 		List: func(tx *store.Tx) (_ []blob.ID, err error) {
+			if lineage, err = tx.Lineage(); err != nil {
+				return nil, err
+			}
 			files, err = holdFiles(ctx, n.blobs, tx)
 			return files, err
 		},
@@ -182,6 +186,7 @@ func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, err
 	}
 	return backup.Snapshot{
 		Files: files,
+		Forks: lineage.Forks,
 		Position: backupset.Position{
 			Cluster:   b.Cluster,
 			Timeline:  b.Timeline,

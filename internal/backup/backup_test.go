@@ -65,6 +65,7 @@ type testMaster struct {
 	blobs          blob.Dir
 	clockOffset    time.Duration // added to the current time
 	timeline       uint64
+	forks          []crm.Fork
 	rev, announced crm.Rev
 	announceErr    error // returned by Announce
 }
@@ -87,7 +88,7 @@ func newTestMaster(t *testing.T, settings Settings, cluster string, node crm.Nod
 			s.rev++
 			announce := func(context.Context) error { s.announced = s.rev; return s.announceErr }
 			return Snapshot{backupset.Position{Cluster: cluster, Timeline: s.timeline, Rev: s.rev, CreatedAt: now()},
-				s.files, announce}, os.WriteFile(filepath.Join(dir, "data"), s.data, 0o600)
+				s.forks, s.files, announce}, os.WriteFile(filepath.Join(dir, "data"), s.data, 0o600)
 		},
 	})
 	must(t, err)
@@ -244,6 +245,25 @@ func TestBackup_CompetingTimelines(t *testing.T) {
 		wantDue("while the old masters run")
 		_, err := restored.find(t, "")
 		wantCode(t, err, crm.CodeInvalid)
+	})
+}
+
+func TestBackup_KeepsTheSourceOfARestore(t *testing.T) {
+	settings := Settings{Target: t.TempDir()}
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestMaster(t, settings, "tp-1", 1)
+		s.cfg.Settings.Keep.Daily, s.timeline = 3, 1
+		s.backupAfter(t, 0)
+		source := s.backupAfter(t, time.Minute)
+		s.backupAfter(t, time.Minute)
+		s.timeline, s.forks = 7, []crm.Fork{{Timeline: 1, Rev: source.Rev}}
+		for _, d := range []time.Duration{time.Minute, time.Minute, time.Minute, time.Hour, time.Hour, 24 * time.Hour} {
+			s.backupAfter(t, d)
+		}
+		s.wantRestorable(t, source.Manifest)
+		if last := s.backupAfter(t, 24*time.Hour); !slices.Contains(last.Removed, source.Name) {
+			t.Errorf("removed %v on the third day, want %s too", last.Removed, source.Name)
+		}
 	})
 }
 

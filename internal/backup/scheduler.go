@@ -28,6 +28,7 @@ const (
 // A Snapshot describes the files that a master wrote for a backup.
 type Snapshot struct {
 	backupset.Position
+	Forks    []crm.Fork                  // where the earlier timelines ended
 	Files    []blob.ID                   // the content that the records need
 	Announce func(context.Context) error // notifies the cluster that the backup is stored
 }
@@ -189,7 +190,8 @@ func (s *Scheduler) Backup(ctx context.Context) (backupset.Result, error) {
 		"files", m.Files, "missing_files", m.MissingFiles, "stale", m.Stale)
 	out := backupset.Result{Manifest: m, Target: s.target.name}
 	if err = errors.Join(s.storeKeys(ctx, m), snap.Announce(ctx)); err == nil { // a master that is no longer part of the cluster must not prune
-		out.Removed, err = s.target.prune(ctx, s.cfg.Cluster, m.Timeline, s.cfg.Settings, s.cfg.Now())
+		lineage := crm.Lineage{Timeline: m.Timeline, Forks: snap.Forks}
+		out.Removed, err = s.target.prune(ctx, s.cfg.Cluster, lineage, s.cfg.Settings, s.cfg.Now())
 	}
 	if err == nil {
 		_, err = s.Schedule(ctx)

@@ -259,13 +259,14 @@ func (t *Target) RecordDrill(ctx context.Context, m backupset.Manifest, passedAt
 
 // prune removes a cluster's expired backups and returns their names. It also removes leftovers from
 // interrupted uploads that are too old to still be in progress, and the files that no backup needs.
-func (t *Target) prune(ctx context.Context, cluster string, timeline uint64, s Settings, now time.Time) (removed []string, err error) {
+func (t *Target) prune(ctx context.Context, cluster string, lineage crm.Lineage, s Settings, now time.Time) (removed []string, err error) {
 	inv, err := t.Inventory(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var toRemove []string
-	for _, m := range expiredBackups(s.Keep, s.Every, inv.forCluster(cluster, timeline, now)) {
+	list := inv.forCluster(cluster, lineage.Timeline, now)
+	for _, m := range withoutRestoreSources(expiredBackups(s.Keep, s.Every, list), list, s, lineage) {
 		toRemove, removed = append(toRemove, m.Name+manifestExt, m.Name+archiveExt, m.Name+indexExt, m.Name+keysExt), append(removed, m.Name)
 	}
 	for _, object := range inv.orphans {
