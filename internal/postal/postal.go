@@ -60,7 +60,8 @@ func IsEastAsian(text string) bool {
 
 // Block returns the names that are not empty together with the [Lines] of an address.
 func Block(a crm.PostalAddress, from string, names ...string) []string {
-	names, lines := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" }), Lines(a, from)
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
+	names, lines := slices.Compact(names), Lines(a, from) // a personal account has the name of its contact
 	if !IsEastAsian(a.Street + a.City) {
 		return append(names, lines...)
 	}

@@ -103,3 +103,9 @@ func arrangement(text string, parts []string) (lines [][]string) {
 	}
 	return lines
 }
+
+func TestBlock_PrintsARepeatedNameOnce(t *testing.T) {
+	if got := Block(crm.PostalAddress{}, "AU", "Wally Walker", "Wally Walker"); len(got) != 1 {
+		t.Errorf("got %q, want one line", got)
+	}
+}
