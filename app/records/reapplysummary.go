@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -31,7 +32,11 @@ func describeHeld(rd *app.Reader, entries []*crm.Record, item *api.ReviewItem) (
 			return err
 		}
 		item.Kind, item.Code, item.Actor, item.Rule = "parked", crm.CodeForbidden, item.Work.User, nil
-		item.Message = workMessage(rd.Schema(), item.Work)
+		zone, err := rd.Zone()
+		if err != nil {
+			return err
+		}
+		item.Message = workMessage(rd.Schema(), item.Work, zone)
 	}
 	if len(entries) > 1 {
 		item.Ops = combinedOps(entries)
@@ -141,7 +146,7 @@ func authorOfWork(rd *app.Reader, entry *crm.Record) (string, error) {
 	return crm.ErasedText, nil
 }
 
-func workMessage(schema *crm.Schema, work *api.OfflineWork) string {
+func workMessage(schema *crm.Schema, work *api.OfflineWork, zone *time.Location) string {
 	count := func(n int, one, many string) string {
 		if n == 1 {
 			many = one
@@ -150,7 +155,7 @@ func workMessage(schema *crm.Schema, work *api.OfflineWork) string {
 	}
 	event, dependents := "lost access", ""
 	if work.DeactivatedAt != nil {
-		event = "was deactivated on " + work.DeactivatedAt.UTC().Format("January 2, 2006")
+		event = "was deactivated on " + work.DeactivatedAt.In(zone).Format("January 2, 2006")
 	}
 	if work.ByOthers > 0 {
 		dependents = ", and colleagues made " + count(work.ByOthers, "related change", "related changes")
