@@ -3,13 +3,11 @@ package server
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/revocation"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/store"
@@ -21,38 +19,11 @@ const followerBackupDelay = 10 * time.Minute
 // A backupWatch follows the changes that cannot wait for the next scheduled backup, because no branch may resend them.
 type backupWatch struct {
 	lastJoinOrImport atomic.Pointer[crm.Stamp]
-
-	mu         sync.Mutex // protects what follows
-	savedRev   crm.Rev    // the last change to a record that is stored with the keys, except for opt-outs
-	optOutRev  crm.Rev    // the last change to an opt-out
-	batchedRev crm.Rev    // optOutRev as of batchedAt
-	batchedAt  time.Time
+	savedRev         atomic.Uint64 // the last change to a record that is stored with the keys
 }
 
-// optOutInterval is the minimum time between two uploads of the keys for opt-outs alone. A campaign causes thousands,
-// and each upload has all of them.
-const optOutInterval = 5 * time.Minute
-
-// savedVersion returns a number that changes when the records that are stored with the keys must be stored again.
-func (w *backupWatch) savedVersion(now time.Time) uint64 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.optOutRev != w.batchedRev && now.Sub(w.batchedAt).Abs() >= optOutInterval {
-		w.batchedRev, w.batchedAt = w.optOutRev, now
-	}
-	return uint64(w.savedRev + w.batchedRev)
-}
-
-// noteSaved notes a change to a record that is stored with the keys. rec is nil if it no longer exists.
-func (w *backupWatch) noteSaved(rec *crm.Record, rev crm.Rev) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if rec != nil && rec.Entity == crm.EntityRevocation && revocation.IsOptOut(rec.Value(crm.RevocationStatement).Str()) {
-		w.optOutRev = max(w.optOutRev, rev)
-	} else {
-		w.savedRev = max(w.savedRev, rev)
-	}
-}
+// noteSaved notes a change to a record that is stored with the keys. It must not be called concurrently.
+func (w *backupWatch) noteSaved(rev crm.Rev) { w.savedRev.Store(max(w.savedRev.Load(), uint64(rev))) }
 
 func (w *backupWatch) requiredRev(isLeader bool, now time.Time) crm.Rev {
 	last := w.lastJoinOrImport.Load()
@@ -87,13 +58,7 @@ func (w *backupWatch) follow(ctx context.Context, m *master.Master) error {
 	for c := range changes {
 		switch c.Entity {
 		case crm.EntityRevocation, crm.EntityErasureSearch:
-			if _, err := m.Read(ctx, app.Local, func(r *store.Reader) error {
-				rec, err := r.Record(c.Entity, c.Record)
-				w.noteSaved(rec, c.Rev)
-				return err
-			}); err != nil {
-				return err
-			}
+			w.noteSaved(c.Rev)
 		case crm.EntityNode:
 			if _, err := m.Read(ctx, app.Local, w.readNodes); err != nil {
 				return err
@@ -109,7 +74,7 @@ func (w *backupWatch) readSaved(r *store.Reader) error {
 			if err != nil {
 				return err
 			}
-			w.noteSaved(rec, rec.Stamp.Rev)
+			w.noteSaved(rec.Stamp.Rev)
 		}
 	}
 	return nil

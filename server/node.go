@@ -376,6 +376,9 @@ func (n *Node) Run(ctx context.Context) error {
 			errs = append(errs, err)
 		}
 	}
+	if n.backups != nil && len(errs) == 0 {
+		backupKeys{n}.flush(ctx)
+	}
 	return errors.Join(errs...)
 }
 

@@ -108,7 +108,7 @@ func (k backupKeys) Version() uint64 {
 	if k.node.keys.Ring().Empty() {
 		return 0
 	}
-	return k.node.keys.Fingerprint() + k.node.keySync.erasures.Load() + k.node.backupWatch.savedVersion(k.node.env.Now())
+	return k.node.keys.Fingerprint() + k.node.keySync.erasures.Load() + k.node.backupWatch.savedRev.Load()
 }
 
 func (k backupKeys) Encode() ([]byte, error) {
@@ -129,6 +129,16 @@ func (k backupKeys) Encode() ([]byte, error) {
 		return nil, err
 	}
 	return json.Marshal(saved)
+}
+
+// flush stores the pending changes after the node's background tasks have ended, and with them all writes.
+func (k backupKeys) flush(ctx context.Context) {
+	n, ctx := k.node, context.WithoutCancel(ctx)
+	_, err := n.master.Read(ctx, app.Local, n.backupWatch.readSaved) // the watch ends before the last requests do
+	if err = errors.Join(err, n.backups.FlushKeys(ctx)); err != nil {
+		n.log().Warn("failed to store recent revocations, erasures or keys in the backup target; will retry at the next start",
+			"error", err)
+	}
 }
 
 // checkReady gives a new master time to get the keys. One that has lost them must still back up its records.

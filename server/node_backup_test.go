@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -104,6 +105,46 @@ func testBackupRestoresLostMaster(t *testing.T) {
 		t.Error("the files unpacked by a killed restore were not removed")
 	}
 	servertest.Eventually(t, hasZenith)
+}
+
+func TestBackup_StoresOptOutsWithinSecondsAndAtShutdown(t *testing.T) {
+	if testing.Short() {
+		t.Skip("restarts a master and takes a backup")
+	}
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, _ := newPair(t)
+		key, err := age.GenerateX25519Identity()
+		must(t, err)
+		hq.Stop()
+		s := hq.Settings
+		s.Backup.Target, s.Backup.Recipients = t.TempDir(), []string{key.Recipient().String()}
+		hq = servertest.Start(t, s)
+		servertest.Eventually(t, hq.Master().Ready)
+		_, err = hq.Client.Backups().Run(t.Context())
+		must(t, err)
+		countStored := func() (n int) {
+			paths, err := filepath.Glob(filepath.Join(s.Backup.Target, "*.keys.age"))
+			must(t, err)
+			for _, path := range paths {
+				f, err := os.Open(path)
+				must(t, err)
+				r, err := age.Decrypt(f, key)
+				must(t, err)
+				var saved recovery.SavedKeys
+				must(t, cmp.Or(json.NewDecoder(r).Decode(&saved), f.Close()))
+				n = max(n, len(saved.Revocations))
+			}
+			return n
+		}
+		wait := func() { servertest.PassTime(5 * time.Second) }
+		for i, then := range []func(){wait, wait, func() { hq.Stop() }} {
+			before := countStored()
+			hq.Create(t, "suppression", api.Fields{"email": fmt.Sprintf("out%d@example.org", i), "reason": "bounced"})
+			if then(); countStored() <= before {
+				t.Errorf("opt-out %d is not in the backup target", i+1)
+			}
+		}
+	})
 }
 
 func TestBackup_IsScheduledAtAFollower(t *testing.T) {

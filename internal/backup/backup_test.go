@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -385,4 +386,32 @@ func TestScheduler_CreatesTargetOnceItsParentExists(t *testing.T) {
 			t.Errorf("create %v, with the parent: got the error %v", create, err)
 		}
 	}
+}
+
+// slowKeys change all the time, and take two seconds to encode.
+type slowKeys struct {
+	noKeys
+	encoded atomic.Uint64
+}
+
+func (k *slowKeys) Version() uint64 { return 1 + k.encoded.Load() }
+
+func (k *slowKeys) Encode() ([]byte, error) {
+	<-time.After(2 * time.Second)
+	k.encoded.Add(1)
+	return nil, nil
+}
+
+func TestWatchKeys_PausesInProportionToTheLastUpload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, keys := newTestMaster(t, Settings{Target: t.TempDir()}, "tp-1", 1), &slowKeys{}
+		s.backupAfter(t, 0)
+		s.cfg.Keys = keys
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		s.watchKeys(ctx, nil)
+		if got := keys.encoded.Load(); got != 3 {
+			t.Errorf("got %d uploads in a minute, want 3: after 1, 23 and 45 seconds", got)
+		}
+	})
 }

@@ -26,6 +26,8 @@ const (
 	keysRetryDelay   = 3 * time.Second
 	keysOverdueAfter = 15 * time.Second // for an attempt that has not failed yet
 	maxKeysSize      = 1 << 30          // bytes
+	keysFlushTimeout = 10 * time.Second
+	maxKeysPause     = time.Minute
 )
 
 // A KeySource supplies what a restore needs in its newest version, however old the restored records are. Each backup
@@ -71,6 +73,27 @@ func (s *Scheduler) LacksKeys() bool {
 // KeysOverdue reports whether changed keys cannot be stored, because the target fails or does not respond.
 func (s *Scheduler) KeysOverdue() bool { return s.keysOverdue.Load() && s.LacksKeys() }
 
+// pauseAfter returns how long to wait after an upload of the keys that took so long. Each upload has all revocations,
+// and a campaign causes thousands, so uploads get about a tenth of the time.
+func pauseAfter(took time.Duration) time.Duration {
+	return min(max(10*took, keysPollInterval), maxKeysPause)
+}
+
+// FlushKeys stores changed keys at a shutdown, after [Scheduler.Run] has returned. It gives up after 10 seconds. It
+// does nothing if the master was not ready, because its state may be older than that in the target.
+func (s *Scheduler) FlushKeys(ctx context.Context) error {
+	if !s.LacksKeys() || !s.wasReady.Load() && s.cfg.CheckReady() != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, keysFlushTimeout)
+	defer cancel()
+	schedule, err := s.Schedule(ctx)
+	if err != nil {
+		return err
+	}
+	return s.storeKeys(ctx, schedule.Last)
+}
+
 // watchKeys adds changed keys to the last backup until ctx ends, independently of the backups and their retries. It
 // signals due if a backup is due after a change or an outage of the target.
 func (s *Scheduler) watchKeys(ctx context.Context, due chan<- struct{}) {
@@ -80,13 +103,16 @@ func (s *Scheduler) watchKeys(ctx context.Context, due chan<- struct{}) {
 	for delay := keysPollInterval; concurrency.Sleep(ctx, delay); {
 		delay = keysPollInterval
 		required, version := s.cfg.RequiredRev(), s.cfg.Keys.Version()
-		if !s.LacksKeys() && required == checkedRev && !failed || s.cfg.CheckReady() != nil {
+		s.wasReady.Store(s.cfg.CheckReady() == nil)
+		if !s.LacksKeys() && required == checkedRev && !failed || !s.wasReady.Load() {
 			continue
 		}
 		slow := time.AfterFunc(keysOverdueAfter, func() { s.keysOverdue.Store(true) })
 		schedule, err := s.Schedule(ctx)
 		if err == nil {
+			start := time.Now()
 			err = s.storeKeys(ctx, schedule.Last)
+			delay = pauseAfter(time.Since(start))
 		}
 		slow.Stop()
 		needsBackup := !s.canAddKeys(schedule.Last)

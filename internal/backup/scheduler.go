@@ -62,6 +62,7 @@ type Scheduler struct {
 	storingKeys chan struct{} // semaphore
 	storedKeys  atomic.Uint64 // their version
 	keysOverdue atomic.Bool
+	wasReady    atomic.Bool // at the last check for changed keys; a master that stops may forget its leader
 
 	mu          sync.Mutex // protects lastFailure
 	lastFailure *backupset.Failure
