@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/host"
 	"github.com/tradepost-crm/tradepost/server/reload"
 )
@@ -33,6 +34,11 @@ own subdomain of --url, and its own data, keys and users. Manage them with the o
 		}
 		tuneRuntime(c)
 		sv, err := cfg.open(cmd.Context(), c, func(s config.Settings, env config.Env) (reload.Service, error) {
+			if !datadir.PathExists(s.Path("orgs")) { // later, a missing share must not keep the organizations offline
+				if err := checkBackupDirectory(c, s.Backup.Target); err != nil {
+					return nil, err
+				}
+			}
 			h, err := host.Open(s, env)
 			return host.Reloadable{Host: h}, err
 		})

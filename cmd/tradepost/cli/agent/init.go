@@ -79,12 +79,21 @@ away from the server.`,
 	return cmd
 }
 
+// checkBackupDirectory rejects a backup target that is a missing directory. Creating it would put the backups on this
+// disk if a share is not mounted.
+func checkBackupDirectory(c *cli.Env, target string) error {
+	if !filepath.IsAbs(target) {
+		return nil
+	}
+	if info, err := fs.Stat(c.DirFS(target), "."); err != nil || !info.IsDir() {
+		return cli.UsageError("--backup-target", "the directory does not exist or is not accessible; mount its disk, and create it")
+	}
+	return nil
+}
+
 func initCluster(ctx context.Context, c *cli.Env, o server.InitOptions) (err error) {
-	if target := o.Settings.Backup.Target; filepath.IsAbs(target) {
-		// Creating it would put the backups on this disk if a share is not mounted.
-		if info, err := fs.Stat(c.DirFS(target), "."); err != nil || !info.IsDir() {
-			return cli.UsageError("--backup-target", "the directory does not exist or is not accessible; mount its disk, and create it")
-		}
+	if err := checkBackupDirectory(c, o.Settings.Backup.Target); err != nil {
+		return err
 	}
 	var secret string
 	if secret, o.RecoveryKey, err = keyring.NewRecoveryKey(); err != nil {
