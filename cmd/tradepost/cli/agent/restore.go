@@ -110,6 +110,10 @@ func checkAndConfirmRestore(
 	case err != nil:
 		return err
 	}
+	if len(rf.lastNumbers) == 0 {
+		c.Note("The restore leaves a gap in the numbers of invoices and other documents. To continue a series without a gap, " +
+			"give the last number that head office issued, as in --last-number invoice=INV-000123.")
+	}
 	return c.Confirm("restore the backup into " + targetDir + " and make that node the only master")
 }
 
