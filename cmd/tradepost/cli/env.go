@@ -107,6 +107,7 @@ type Env struct {
 	TokenFile   string
 	CAFile      string
 	Context     string // name of a saved context; "" means the current context
+	HostConfig  string // --config of the commands that manage a host
 	Zone        string // IANA name; see [Env.TimeZone]
 	Timeout     time.Duration
 	NoInput     bool

@@ -18,7 +18,7 @@ import (
 // ConfigFile returns flagValue, the value of --config, or TRADEPOST_CONFIG if flagValue is empty.
 func (c *Env) ConfigFile(flagValue string) string {
 	path, _ := c.LookupEnv("TRADEPOST_CONFIG")
-	return cmp.Or(flagValue, path)
+	return cmp.Or(flagValue, c.HostConfig, path)
 }
 
 // NodeSettings returns the settings of the node on this machine, not yet validated. configFile and dir are

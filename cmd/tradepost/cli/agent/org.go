@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -22,13 +23,25 @@ import (
 )
 
 func orgCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "org", Short: "Host and manage many organizations",
+	org := cli.CommandGroup(&cobra.Command{Use: "org", Short: "Host and manage many organizations",
 		Long: `Run a host, and manage its organizations. That needs the host's own address and the
 admin.token in its directory. See docs/operations/hosting.md.`},
 		orgServe(c), orgCreate(c), orgList(c), orgEdit(c), orgInvite(c), orgReplicate(c), orgExport(c), orgDelete(c),
 		orgAction(c, "suspend", "Stop serving an organization, and keep its data", "suspended", client.Orgs.Suspend),
 		orgAction(c, "resume", "Serve a suspended or failed organization again, or cancel its move", "resumed", client.Orgs.Resume),
 		cli.CommandGroup(&cobra.Command{Use: "move", Short: "Move an organization between a host and its own server"}, orgMoveOut(c), orgMoveIn(c)))
+	addHostConfigFlag(c, org)
+	return org
+}
+
+// addHostConfigFlag adds --config to each command below cmd that does not define its own.
+func addHostConfigFlag(c *cli.Env, cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		addHostConfigFlag(c, sub)
+	}
+	if !cmd.HasSubCommands() && cmd.Flags().Lookup("config") == nil {
+		cmd.Flags().StringVar(&c.HostConfig, "config", "", "config file of the host (default: $TRADEPOST_CONFIG)")
+	}
 }
 
 // withOrg returns a RunE function for a command whose first argument is an organization.
@@ -279,8 +292,10 @@ redirects browsers to --url. If the move is interrupted, repeat the command.`,
 		if err != nil {
 			return err
 		}
-		c.Note("Warning: the host's settings are not copied. Set those that the organization needs in %s:\n%s",
-			s.Path(config.FileName), settingsToSetAgain)
+		c.Note("Warning: the host's settings are not copied. Set those that the organization needs in %s:", s.Path(config.FileName))
+		for line := range strings.SplitSeq(settingsToSetAgain, "\n") {
+			c.Note("%s", line)
+		}
 		c.Note("The host forwards replicas to %s. Start the master on its server, and then run `tradepost doctor` there:", org.Move.Sync)
 		c.Note("  %s", startCommandLine(c, s))
 		return c.Print(cli.NewDetail(org), func(w io.Writer) { fmt.Fprintln(w, "moved", name, "to the directory", s.Dir) })
