@@ -90,7 +90,7 @@ func customerOf(rd *store.Reader, e *crm.Entity, r *crm.Record) (c Customer, err
 		if err != nil {
 			return c, err
 		}
-		if account != "" {
+		if account != "" && crm.FoldText(account) != crm.FoldText(c.Name) { // a personal account has the same name
 			c.Name += " (" + account + ")"
 		}
 	}
