@@ -39,7 +39,23 @@ type funnelInput struct {
 	opportunities, changes Frame
 }
 
-func (s *Service) readFunnel(ctx context.Context, rd *app.Reader, q api.FunnelQuery) (in funnelInput, err error) {
+// readFunnel reads the named pipeline, or else the oldest one in which the query finds opportunities.
+func (s *Service) readFunnel(ctx context.Context, rd *app.Reader, q api.FunnelQuery) (funnelInput, error) {
+	first, err := s.readPipeline(ctx, rd, q)
+	if err != nil || q.Pipeline != "" || first.opportunities.Len > 0 {
+		return first, err
+	}
+	for _, pipeline := range rd.Schema().Settings("pipeline")[1:] {
+		q.Pipeline = pipeline.Name
+		in, err := s.readPipeline(ctx, rd, q)
+		if in.opportunities.Len > 0 || err != nil && crm.CodeOf(err) != crm.CodeNotFound {
+			return in, err
+		}
+	}
+	return first, nil
+}
+
+func (s *Service) readPipeline(ctx context.Context, rd *app.Reader, q api.FunnelQuery) (in funnelInput, err error) {
 	if err := in.setPipeline(rd.Schema(), q.Pipeline); err != nil {
 		return in, err
 	}

@@ -68,7 +68,7 @@ type ForecastTest struct {
 
 // A FunnelQuery selects the opportunities of a funnel.
 type FunnelQuery struct {
-	Pipeline string `query:"pipeline" doc:"Name of the pipeline; the oldest by default"`
+	Pipeline string `query:"pipeline" doc:"Name of the pipeline; by default the oldest that has opportunities"`
 	From     string `query:"from" doc:"First creation date"`
 	AsOf     string `query:"as_of" doc:"Last creation date; today by default. Later stage changes still count."`
 	Filter   string `query:"filter" doc:"Condition on the opportunities"`

@@ -160,6 +160,10 @@ func TestFunnel_EveryCountDrillsDownToItsOpportunities(t *testing.T) {
 			s.do(t, "system", "PATCH", "/api/v1/opportunity/"+id, fmt.Sprintf(`{"stage":%q}`, names[stage]), 200)
 		}
 	}
+	var used api.Funnel
+	if s.get("analytics/funnel", &used); used.Pipeline != "Short" {
+		t.Errorf("got the pipeline %q by default, want the one that has opportunities", used.Pipeline)
+	}
 	s.add("opportunity", `{"name":"Hidden","account":%q,"pipeline":"Short"}`, s.hidden)
 	s.add("opportunity", `{"name":"Default pipeline","account":%q}`, s.acme)
 	for query, want := range map[string]string{ // total, won, lost, won with history, no history; then reached, open, lost and skipped by stage

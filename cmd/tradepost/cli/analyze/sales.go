@@ -83,7 +83,7 @@ func funnelCommand(c *cli.Env) *cobra.Command {
 		Example: "  tradepost analyze funnel --pipeline Sales --from 2026-01-01"}
 	analysis[api.FunnelQuery, api.Funnel]{request: client.Analytics.Funnel, write: writeFunnel, rows: funnelRows}.bind(c, cmd, &q)
 	f := cmd.Flags()
-	f.StringVar(&q.Pipeline, "pipeline", "", "`name` of the pipeline (default Sales)")
+	f.StringVar(&q.Pipeline, "pipeline", "", "`name` of the pipeline (default: the oldest that has opportunities)")
 	f.StringVar(&q.From, "from", "", "first creation `date`")
 	f.StringVar(&q.AsOf, "as-of", "", "last creation `date` (default today)")
 	f.StringVar(&q.Filter, "filter", "", "`condition` on the opportunities")

@@ -16,7 +16,7 @@ import { useAnalysis, useSetting } from "./useAnalysis";
 
 export default function FunnelTab() {
   const names = groupsOf(useEntity("opportunity")?.fields.find((f) => f.name === "stage"));
-  const [pipeline, setPipeline] = useSetting("pipeline", names[0]);
+  const [pipeline, setPipeline] = useSetting("pipeline");
   const [from, setFrom] = useSetting("from");
   const [filter, setFilter] = useSetting("filter");
   const query = useAnalysis("/analytics/funnel", { pipeline, from, filter });
@@ -26,7 +26,7 @@ export default function FunnelTab() {
         <Choice
           label={i18n.t("Pipeline")}
           options={Object.fromEntries(names.map((name) => [name, settingName(name)]))}
-          value={pipeline}
+          value={pipeline || query.data?.data.pipeline || names[0] || ""}
           onChange={setPipeline}
         />
         <DateInput size="xs" label={i18n.t("Created since")} value={from} onChange={setFrom} />
