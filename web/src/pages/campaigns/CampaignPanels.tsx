@@ -28,7 +28,7 @@ const TestDialog = lazy(() => import("./dialogs").then((m) => ({ default: m.Test
 interface Props {
   entity: Entity;
   campaign: Item;
-  canEdit: boolean;
+  canEdit?: boolean; // undefined until it is known
 }
 
 const isFinished = (campaign: Item) => campaign.status === "completed" || campaign.status === "cancelled";
@@ -71,6 +71,11 @@ export function CampaignPanels({ entity, campaign, canEdit }: Props) {
       )}
       {Boolean(campaign.test_to) && (
         <Alert role="status">{i18n.t("A test for {address} is queued.", { address: campaign.test_to })}</Alert>
+      )}
+      {canEdit === false && !isFinished(campaign) && (
+        <BasisNote
+          text={i18n.t("You can view this campaign, but not edit or send it. Ask an administrator for access.")}
+        />
       )}
       <Results campaign={campaign} />
       <SimpleGrid cols={{ base: 1, sm: 2 }} spacing="sm">

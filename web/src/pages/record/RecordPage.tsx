@@ -152,7 +152,9 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
       </RecordHeader>
       <Suspense>
         {entity.name === "quote" && item.status === "closed_accepted" && <WinOffer quote={item.id} />}
-        {entity.name === "campaign" && <CampaignPanels entity={entity} campaign={item} canEdit={canEdit} />}
+        {entity.name === "campaign" && (
+          <CampaignPanels entity={entity} campaign={item} canEdit={isPending || error ? undefined : canEdit} />
+        )}
         {runs.map((run) => run.state === "approval" && <ApprovalBanner key={run.id} item={item} run={run} />)}
       </Suspense>
       <ErrorAlert error={error} title={i18n.t("Could not load files and conflicts")} />
