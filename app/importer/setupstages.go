@@ -336,6 +336,9 @@ func (p *pipelinePlan) finish() {
 		}
 		position := strconv.Itoa(int(cmp.Or(last[s.result], float64(i+1))))
 		texts := map[string]string{"pipeline": p.id.String(), "name": s.name, "result": s.result, "position": position, "probability": s.probability}
+		if percent, err := strconv.ParseFloat(s.probability, 64); err == nil && !isClosed(s.result) {
+			texts[field.ForecastCategory] = catalog.ForecastCategoryAt(percent)
+		}
 		setting := api.PlannedSetting{Kind: "stage", Name: s.name, Parent: p.name, Detail: s.result}
 		p.addRecord(setting, p.rd.FullSchema().EntityByID(catalog.Stage), s.id, texts)
 	}

@@ -202,7 +202,7 @@ func TestImportPreset_DefaultStagesGetProbabilities(t *testing.T) {
 	d := newTestNode(t)
 	mustRun(t, d, "import", tempFolder(t, "companies.csv", "Record ID,Company name\n1,Erdre\n",
 		"deals.csv", "Record ID,Deal Name,Pipeline,Deal Stage,Is Deal Closed?\n1,A,Pose,Presentation Scheduled,false\n"))
-	wantExportedRows(t, d, "opportunity", "name", `probability == 50`, "A")
+	wantExportedRows(t, d, "opportunity", "name", `probability == 50 && forecast_category == "BestCase"`, "A")
 }
 
 func TestImportPreset_LaterExportKeepsTheStagesProbability(t *testing.T) {

@@ -86,6 +86,17 @@ var salesStages = []struct {
 	{LostStage, "Closed Lost", "Omitted", crm.ResultLost, 0},
 }
 
+// ForecastCategoryAt returns the forecast category of the last built-in open stage whose probability is at most percent,
+// or "" if there is none.
+func ForecastCategoryAt(percent float64) (category string) {
+	for _, s := range salesStages {
+		if s.result == crm.ResultOpen && float64(s.percent) <= percent {
+			category = s.category
+		}
+	}
+	return category
+}
+
 // PipelineRequest returns the request that creates the default sales pipeline, with deterministic IDs. The
 // built-in entities must already exist; see [Requests].
 func PipelineRequest(actor string) crm.Request {
