@@ -397,3 +397,21 @@ func TestErase_LeavesAStrangerTheirEmailInHerCase(t *testing.T) {
 	tm.want(map[string]string{"activity/maker.body": "Margin", "activity/request.body": "", "activity/bounce.body": "",
 		"case/1.status": "closed", "case/1.contact": ""})
 }
+
+func TestErase_RemovesHerSubjectFromTheCasesOfAForward(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("case/1 subject=TR:~Bankruptcy contact=joann origin=email",
+		"case/copy subject=TR:~Bankruptcy contact=joann origin=email parent_case=1",
+		"case/unrelated subject=Bankruptcy contact=joann",
+		"activity/1"+at+"kind=email direction=in case=1 sender=joann@acme.example contact=joann subject=TR:~Bankruptcy")
+	var op crm.Op // create cannot write line breaks
+	tm.read("activity/1", func(_ privacy.Records, e *crm.Entity, r *crm.Record) {
+		const body = "See this.\n\nDe : Ann Torvik <ann@acme.example>\nEnvoyé : lundi\nObjet : Bankruptcy\n\nI cannot pay."
+		cells := []crm.Input{{Field: e.Field("body").ID, Value: crm.TextValue(body)}}
+		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: r.ID, BaseVersion: r.VersionAt(1), Cells: cells}
+	})
+	tm.commit(crm.Request{Actor: "ana", Intent: "test", Ops: []crm.Op{op}})
+	tm.erase("ann@acme.example")
+	tm.want(map[string]string{"activity/1.subject": "TR: (erased)", "case/1.subject": "TR: (erased)",
+		"case/copy.subject": "TR: (erased)", "case/unrelated.subject": "Bankruptcy"})
+}

@@ -58,13 +58,48 @@ func (s *search) addQuotes() error {
 			s.mentions = append(s.mentions, Item{Row: r, Matches: matches})
 		}
 	}
-	for _, r := range conversations {
-		examine(r, true)
+	var mentions []crm.Row
+	for _, found := range s.mentions {
+		mentions = append(mentions, found.Row)
 	}
-	for _, found := range slices.Clone(s.mentions) {
-		examine(found.Row, false)
+	for i, rows := range [][]crm.Row{conversations, mentions} {
+		cases, err := s.casesOf(rows)
+		if err != nil {
+			return err
+		}
+		for _, r := range slices.Concat(rows, cases) {
+			examine(r, i == 0)
+		}
 	}
 	return nil
+}
+
+// casesOf returns the cases that may have copied their subject from the activities among rows. An email to two mailboxes
+// links to one case, and opens a child of it with the same subject.
+func (s *search) casesOf(rows []crm.Row) (cases []crm.Row, _ error) {
+	seen := map[crm.RecordRef]bool{}
+	for _, r := range rows {
+		if r.Entity.Name != "activity" || seen[s.view.link(r, field.Case)] {
+			continue
+		}
+		seen[s.view.link(r, field.Case)] = true
+		c, err := s.view.load(s.view.link(r, field.Case))
+		if err != nil {
+			return nil, err
+		} else if c.Record == nil {
+			continue
+		}
+		cases = append(cases, c)
+		for child, err := range s.view.linking(c.Entity, c.Field(field.ParentCase), c.Record.ID) {
+			if err != nil {
+				return nil, err
+			}
+			if row := c.Entity.Row(child); row.Text(field.Origin) == "email" && row.Text(field.Subject) == c.Text(field.Subject) {
+				cases = append(cases, row)
+			}
+		}
+	}
+	return cases, nil
 }
 
 // startsConversation reports whether the person chose the subject of r, one of their own records.
