@@ -289,6 +289,31 @@ func TestEmail_AnswerToAnErasedEmailOfOursLosesItsQuote(t *testing.T) {
 	e.WantColumn(t, "activity", fmt.Sprintf("sender == %q", maker), "body", "Come quickly")
 }
 
+func TestEmail_ErasedPersonIsRecognizedByAddress(t *testing.T) {
+	e := newEmailTest(t, "")
+	const rui, bo = "rui@acme.test", "bo@bolt.test"
+	e.Patch(t, "contact", e.contact, api.Fields{"first_name": "Rui"})
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+	e.eraseContact()
+
+	e.appendAt("INBOX", time.Time{}, "From: "+bo, "Subject: TR: Asthma", "", "Clean my panels too.", "",
+		"De : Rui Costa <"+rui+">", "Date : lundi", "Objet : Asthma", "", "My asthma is worse.", "Rui", "", "Call me.")
+	const want = "Clean my panels too.\n\nDe : (erased) <(erased)>\nDate : lundi\nObjet : (erased)\n\n(erased)\n\nCall me."
+	if got := e.one("activity", fmt.Sprintf("sender == %q", bo)); got.Text("body") != want {
+		t.Errorf("got %s, want the text %q", got.Fields, want)
+	}
+	if got := fmt.Sprintf("%s", e.one("case", "").Fields); strings.Contains(got, "sthma") || strings.Contains(got, "Costa") {
+		t.Errorf("got the case %s, want it without the erased person's subject and name", got)
+	}
+
+	// After a restore, a mailbox fetches email from before the erasure. Later email is a new request.
+	e.appendAt("INBOX", e.App().Now().Add(-time.Hour), "From: "+rui, "Subject: Before", "", "Text")
+	e.appendAt("INBOX", e.App().Now().Add(time.Second), "From: "+rui, "Subject: After", "", "Text")
+	e.one("held_email", `reason == "deleted" && sender == null`)
+	e.one("activity", `subject == "After"`)
+	e.WantCount(t, "activity", `subject == "Before"`, 0)
+}
+
 func TestEmail_ColleagueOfTheCustomerJoinsTheCase(t *testing.T) {
 	e := newEmailTest(t, "")
 	e.Create(t, "contact", api.Fields{"last_name": "Lima", "email": "eva@acme.test", "account": e.account})

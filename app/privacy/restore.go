@@ -124,7 +124,11 @@ func (x *eraser) reopen(ctx context.Context, absent []string) error {
 	if err != nil {
 		return err
 	}
-	if err := x.commit(ctx, x.Open(x.schema, x.person, restoredReason, x.opts.Excluded, absent...)); err != nil {
+	edits := []crm.Request{x.Open(x.schema, x.person, restoredReason, x.opts.Excluded, absent...)}
+	if len(x.person.Records) == 0 { // the plan has no record of theirs to erase, but a mailbox may have their email
+		edits = append(edits, x.AddressEdits(x.person.Matcher)...)
+	}
+	if err := x.commit(ctx, edits...); err != nil {
 		return err
 	}
 	return x.run(ctx, plan)

@@ -3,6 +3,7 @@ package privacy
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
@@ -32,20 +33,48 @@ func (x Erasure) erasedEmailEdits(p *Plan) (out []crm.Request) {
 		return nil
 	}
 	quotes, ids := mention.NewQuotes(p.matcher, nil, subjects), p.matcher.Identifiers()
-	var groups [][]crm.Op
+	var all []mention.Fingerprints
 	for _, email := range emails {
 		var subject string
 		if found := quotes.InSubject(email.Text(field.Subject)); found != nil {
 			subject = found[0].Text
 		}
-		f := mention.NewFingerprints(email.Text(field.MessageID), ids, subject)
+		all = append(all, mention.NewFingerprints(email.Text(field.MessageID), ids, subject))
+	}
+	return x.fingerprintEdits(all, erasedEmailKey)
+}
+
+// erasedAddressKey is like erasedEmailKey for an email address. No Message-ID has the same key.
+func erasedAddressKey(address string) crm.Value {
+	return crm.TextValue(crm.RecordID{}.Derive("erased address " + address).String())
+}
+
+// AddressEdits returns the edits that create a [crm.EntityErasedEmail] for each certain email address of a person. It stands
+// for their emails whose Message-ID is unknown.
+func (x Erasure) AddressEdits(person *mention.Matcher) []crm.Request {
+	var all []mention.Fingerprints
+	ids := person.Identifiers()
+	for _, id := range ids {
+		if id.Kind == mention.Email && id.Doubt == "" {
+			all = append(all, mention.NewFingerprints(id.Text, ids, ""))
+		}
+	}
+	return x.fingerprintEdits(all, erasedAddressKey)
+}
+
+func (x Erasure) fingerprintEdits(all []mention.Fingerprints, hide func(key string) crm.Value) (out []crm.Request) {
+	var groups [][]crm.Op
+	for _, f := range all {
 		cells := []crm.Input{
-			{Field: crm.ErasedEmailMessageID, Value: erasedEmailKey(f.Key)},
+			{Field: crm.ErasedEmailMessageID, Value: hide(f.Key)},
 			{Field: crm.ErasedEmailIdentifiers, Value: crm.TextValue(strings.Join(f.Identifiers, " "))},
 			{Field: crm.ErasedEmailSubject, Value: crm.TextValue(f.Subject)},
 		}
 		cells = slices.DeleteFunc(cells, func(c crm.Input) bool { return c.Value.IsNull() })
 		groups = append(groups, []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityErasedEmail, Record: x.NewID(), Cells: cells}})
+	}
+	if len(groups) == 0 {
+		return nil
 	}
 	for _, ops := range crm.PackEdits(groups) {
 		out = append(out, Edit(ops...))
@@ -65,4 +94,24 @@ func ErasedFrom(v crm.View, messageID string) (out []mention.Fingerprints, _ err
 		out = append(out, mention.Fingerprints{Key: messageID, Identifiers: ids, Subject: r.Value(crm.ErasedEmailSubject).Str()})
 	}
 	return out, nil
+}
+
+// ErasedAuthor returns the fingerprints of the erased person who had an address, and the time of their latest erasure, which
+// is zero if there is none. The fingerprints include the author's subject, unless it is that of a reply. v must be a master's.
+func ErasedAuthor(v crm.View, author mention.Author) (f mention.Fingerprints, at time.Time, _ error) {
+	e := v.Schema().EntityByID(crm.EntityErasedEmail)
+	f.Key = mention.AddressKey(author.Address)
+	for r, err := range v.Having(e, e.FieldByID(crm.ErasedEmailMessageID), erasedAddressKey(f.Key)) {
+		if err != nil {
+			return f, at, err
+		}
+		f.Identifiers = append(f.Identifiers, strings.Fields(r.Value(crm.ErasedEmailIdentifiers).Str())...)
+		if created := r.Value(crm.FieldCreatedAt).Time(); created.After(at) {
+			at = created
+		}
+	}
+	if !replyPrefix.MatchString(author.Subject) {
+		f = f.WithSubject(author.Subject)
+	}
+	return f, at, nil
 }

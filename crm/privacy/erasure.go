@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/lostdata"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 )
 
 // An Erasure builds the edits that carry out one person's request.
@@ -56,6 +57,9 @@ func (x Erasure) Edits(p *Plan) (out []crm.Request) {
 	})
 	slices.Reverse(steps)
 	out = x.erasedEmailEdits(p)
+	if slices.ContainsFunc(steps, func(s Step) bool { return s.Relation == disclosure.Self && !s.Record.Erased() }) {
+		out = append(out, x.AddressEdits(p.matcher)...)
+	}
 	for batch := range slices.Chunk(steps, maxPartRecords) {
 		var redactions [][]crm.Op
 		listed := map[crm.FieldID][]string{}

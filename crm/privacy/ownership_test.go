@@ -367,14 +367,14 @@ func TestErase_OffersAndExportsACustomRecordWithAPrice(t *testing.T) {
 }
 
 func TestErase_ContinuesASharedCaseDespiteARuleAndACrash(t *testing.T) {
-	for done := range 4 {
+	for done := range 5 {
 		tm := newCompany(t)
 		tm.create("case/1 subject=Asthma contact=ann",
 			"activity/other"+at+"kind=email direction=in case=1 sender=joann@acme.example contact=joann body=Ask~Ann~Torvik")
 		tm.create("rule/reason name=reason entity=case kind=validation expression=reason~!=~null message=no active=true")
 		person := tm.identify("ann@acme.example")
 		x := privacy.Erasure{ID: tm.newID(), Now: func() time.Time { return tm.now }, NewID: tm.newID, Timeline: 1}
-		for _, edit := range x.Edits(tm.plan(person, nil))[:done] { // the redaction, the new case and the erasure
+		for _, edit := range x.Edits(tm.plan(person, nil))[:done] { // her address, the redaction, the new case and the erasure
 			tm.commit(edit)
 		}
 		tm.erasePerson(person, nil)

@@ -147,15 +147,28 @@ func (e erasure) isNamedIn(text string) bool { return e.mask(text, "") != text }
 // removeFrom removes the erased people from m. If it may quote what was erased, it keeps only what the author wrote. It
 // does not change what m shares with its copies.
 func (e erasure) removeFrom(m *incoming, box *mailbox) {
-	reduced := *m.Message
-	if m.lostQuote = e.mayBeQuotedIn(m); m.lostQuote {
+	if e.mayBeQuotedIn(m) {
 		text := quoting.Remove(m.Text, e.isNamedIn)
-		reduced.Text, reduced.HTML, reduced.Images, reduced.Attachments = text.Own, "", nil, nil
-		if m.Forwarded() == nil { // a forward has the files of its original
-			reduced.Attachments = slices.DeleteFunc(slices.Clone(m.Attachments), mayBeCopy)
-		}
-		m.isCut = text.Cut || len(m.Images) > 0 || len(reduced.Attachments) < len(m.Attachments)
+		m.dropQuote(text.Own, text.Cut)
 	}
+	e.maskIn(m, box)
+}
+
+// dropQuote gives m a text without a quote, and removes the parts that may repeat the quote. isCut means that the text
+// may lack some of the author's own words.
+func (m *incoming) dropQuote(text string, isCut bool) {
+	reduced := *m.Message
+	reduced.Text, reduced.HTML, reduced.Images, reduced.Attachments = text, "", nil, nil
+	if m.Forwarded() == nil { // a forward has the files of its original
+		reduced.Attachments = slices.DeleteFunc(slices.Clone(m.Attachments), mayBeCopy)
+	}
+	m.isCut = m.isCut || isCut || len(m.Images) > 0 || len(reduced.Attachments) < len(m.Attachments)
+	m.Message, m.lostQuote = &reduced, true
+}
+
+// maskIn removes the people's identifiers and subjects from all parts of m.
+func (e erasure) maskIn(m *incoming, box *mailbox) {
+	reduced := *m.Message
 	if reduced.Text = e.mask(reduced.Text, crm.ErasedText); e.isNamedIn(reduced.HTML) {
 		reduced.HTML = ""
 	}

@@ -50,7 +50,7 @@ type incoming struct {
 	rejected  error // the cause of the fallback
 
 	citesLink, lostTokens bool // see redact
-	lostQuote             bool // see erasure.removeFrom
+	lostQuote             bool // see dropQuote
 	isCut                 bool // what it lost may be the author's own
 }
 

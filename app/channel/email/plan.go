@@ -144,6 +144,13 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	erased, err := erasedPartiesOf(p, out.message, found.parent)
+	if err != nil {
+		return nil, err
+	}
+	if erased.isOwn && existing == nil { // this replaces any other reason, whose entry would name the person
+		out.reason, out.problem = catalog.HeldDeleted, nil
+	}
 	switch {
 	case found.erasure.loss == lostNothing:
 	case m.Bounce == nil:
@@ -151,6 +158,7 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	case existing == nil && (found.about == nil || found.erasure.isReportedBy(m.Bounce)): // nobody wrote it
 		out.hold(catalog.HeldDeleted, nil)
 	}
+	erased.removeFrom(out.message, p.box)
 	if err := p.unwrapForward(out.message, &found); err != nil {
 		return nil, err
 	}

@@ -36,6 +36,11 @@ func NewFingerprints(key string, ids []Identifier, subject string) Fingerprints 
 			f.Identifiers = append(f.Identifiers, f.hash(text))
 		}
 	}
+	return f.WithSubject(subject)
+}
+
+// WithSubject returns f with the fingerprint of a subject, unless that has no words.
+func (f Fingerprints) WithSubject(subject string) Fingerprints {
 	if words := phrase(subject); words != "" {
 		f.Subject = f.hash(words)
 	}
@@ -61,27 +66,36 @@ func (f Fingerprints) HasEmail(address string) bool { return f.has(fold(address)
 
 // Replace replaces the person's identifiers in s.
 func (f Fingerprints) Replace(s, placeholder string) string {
-	d, unknown := parse(s), new(Identifier)
-	var hits []hit
-	add := func(text string, at span) {
-		if f.has(text) {
-			hits = append(hits, hit{span: at, id: unknown})
+	d := parse(s)
+	return Replace(s, d.matches(longest(f.find(d))), placeholder)
+}
+
+// find returns all occurrences of the person's identifiers. They may overlap.
+func (f Fingerprints) find(d document) (hits []hit) {
+	found := map[string]*Identifier{}
+	add := func(kind Kind, text string, at span) {
+		if !f.has(text) {
+			return
 		}
+		if found[text] == nil {
+			found[text] = &Identifier{Kind: kind, Text: text}
+		}
+		hits = append(hits, hit{span: at, id: found[text]})
 	}
 	for i, first := range d.words {
 		name := first.folded
 		for _, w := range d.words[i+1 : min(i+maxNameWords, len(d.words))] {
 			name += " " + w.folded
-			add(name, span{first.start, w.end})
+			add(Name, name, span{first.start, w.end})
 		}
 	}
 	for _, w := range d.emails {
-		add(w.folded, w.span)
+		add(Email, w.folded, w.span)
 	}
 	for n := range findNumbers(d.text) {
-		add(n.key(), n.span)
+		add(Phone, n.key(), n.span)
 	}
-	return Replace(s, d.matches(longest(hits)), placeholder)
+	return hits
 }
 
 // ReplaceSubject replaces the subject where it starts s, or follows a prefix such as "Re:" or "[CS-1]". It searches the first

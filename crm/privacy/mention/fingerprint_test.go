@@ -24,3 +24,24 @@ func TestFingerprints(t *testing.T) {
 		t.Error("the address is recognized without the key")
 	}
 }
+
+func TestFingerprints_ReplaceQuotes(t *testing.T) {
+	ids := slices.Concat(mention.OfName("Ann", "", "Lee"), mention.OfValue(crm.EmailValue("ann@x.test")))
+	f := mention.NewFingerprints("ann@x.test", ids, "Loan")
+	const from, wrote = "Mine\n\nDe : Ann Lee <ann@x.test>\nObjet : ", "On 2 Jan 2027, ann@x.test wrote:\n"
+	const other = "From: Bo <bo@x.test>\nTo: ann@x.test\nSubject: Pool\n\nMine"
+	for _, test := range []struct {
+		text, want string
+		inDoubt    bool
+	}{
+		{from + "Loan\n\nI cannot pay.\n", from + "X\n\nX\n", false},
+		{from + "Loan\n\nHi\n\nI cannot pay.\nAnn\n1 Elm Road\n\nMine too", from + "X\n\nX\n\nMine too", true},
+		{from + "Loan\n\nHi\n\nI cannot pay.", from + "X\n\nX", true},
+		{wrote + "> One\n> Two\nMine\n> Three", wrote + "> X\nMine\n> X", false},
+		{other, other, false},
+	} {
+		if got, inDoubt := f.ReplaceQuotes(test.text, "X"); got != test.want || inDoubt != test.inDoubt {
+			t.Errorf("got %q, %t, want %q, %t", got, inDoubt, test.want, test.inDoubt)
+		}
+	}
+}
