@@ -415,3 +415,29 @@ func TestErase_RemovesHerSubjectFromTheCasesOfAForward(t *testing.T) {
 	tm.want(map[string]string{"activity/1.subject": "TR: (erased)", "case/1.subject": "TR: (erased)",
 		"case/copy.subject": "TR: (erased)", "case/unrelated.subject": "Bankruptcy"})
 }
+
+func TestErase_LeavesAColleagueTheCaseInWhichSheReplied(t *testing.T) {
+	for customer, isHers := range map[string]bool{
+		"requester_email=joann@acme.example": false,
+		"lead=bo":                            false,
+		"requester_email=ann@acme.example":   true,
+		"account=acme":                       true,
+	} {
+		t.Run(customer, func(t *testing.T) {
+			tm := newCompany(t)
+			tm.create("lead/bo first_name=Bo last_name=Lindqvist email=bo@y.example")
+			const received = at + "kind=email direction=in case=1 "
+			tm.create("case/1 subject=Camera description=Blurred "+customer, // one edit, so all have the same creation time
+				"activity/first"+received+"sender=joann@acme.example subject=Camera body=Blurred",
+				"activity/reply"+received+"sender=ann@acme.example subject=Re:~Camera body=Asthma")
+			if got := tm.export("ann@acme.example"); strings.Contains(got, "Blurred") != isHers || !strings.Contains(got, "Asthma") {
+				t.Errorf("got the export %s, want her reply, and the case only if it is hers", got)
+			}
+			if !isHers {
+				tm.erase("ann@acme.example")
+				tm.want(map[string]string{"case/1.subject": "Camera", "case/1.description": "Blurred",
+					"activity/first.subject": "Camera", "activity/first.body": "Blurred", "activity/reply.body": ""})
+			}
+		})
+	}
+}

@@ -188,7 +188,7 @@ func counterpart(activity crm.Row) crm.Value {
 }
 
 // examineActivity adds a message or call that the person made or was the only recipient of, even if it does not link to
-// them. It also adds the case without a contact that it opened.
+// them. It also adds the case that it opened, if that case names no customer.
 func (s *search) examineActivity(r crm.Row) error {
 	m, ok := s.person.Matcher.Value(counterpart(r))
 	isAuthor := trimmedText(r, field.Direction) == "in" && m.Identifier.Kind == mention.Email && m.Doubt == ""
@@ -201,10 +201,15 @@ func (s *search) examineActivity(r crm.Row) error {
 	}
 	s.add(r, disclosure.Related)
 	c, err := s.view.load(s.view.link(r, field.Case))
-	if c.Record != nil && !c.Has(field.Contact) && c.Value(field.CreatedAt).Equal(r.Value(field.CreatedAt)) {
+	if c.Record == nil {
+		return err
+	}
+	// Equal times are weak evidence: a mailbox dates its earlier emails to the second, so a reply can have the case's time.
+	hasCustomer := c.Has(field.Contact) || c.Has(field.Lead) || c.Has(field.RequesterEmail)
+	if !hasCustomer && c.Value(field.CreatedAt).Equal(r.Value(field.CreatedAt)) {
 		s.add(c, disclosure.Related)
 	}
-	return err
+	return nil
 }
 
 // isUnappliedOwnRecord reports whether a review item holds nothing but a new record that would have been the person's.
