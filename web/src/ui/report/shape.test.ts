@@ -4,7 +4,7 @@ import type { ReportColumn, ReportResult } from "../../api/reports";
 import type { Schema } from "../../api/types";
 import { chartOf } from "./chart";
 import { crosstabOf } from "./crosstab";
-import { type Shape, shapeOf } from "./shape";
+import { formatValue, type Header, type Shape, shapeOf } from "./shape";
 
 i18n.loadAndActivate({ locale: "en", messages: {} });
 
@@ -155,4 +155,11 @@ test("an aging report words its ranges, and orders the customers by name", () =>
   const table = crosstabOf(shapeOf(schema, query, { columns, rows, totals: [], mixed: 0 }) as Shape);
   expect(table.columns.map((c) => c.name)).toEqual(["1–30 days overdue", "Due in 0–29 days"]);
   expect(table.lines.map((line) => line.name)).toEqual(["École", "Zeta"]);
+});
+
+test("a measure is rounded to the digits of its currency, but a group is not", () => {
+  const measure: Header = { label: "Amount", field: { id: 0, name: "amount", label: "Amount", kind: "decimal" } };
+  expect(formatValue(measure, { amount: "5399.994", currency: "EUR" })).toBe("€5,399.99");
+  expect(formatValue(measure, { amount: "5399.6", currency: "JPY" })).toBe("¥5,400");
+  expect(formatValue({ ...measure, name: "amount" }, { amount: "0.125", currency: "EUR" })).toBe("€0.125");
 });
