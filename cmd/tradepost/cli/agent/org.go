@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -273,15 +274,15 @@ func orgMoveOut(c *cli.Env) *cobra.Command {
 as for "tradepost init". The host then forwards replicas to its sync address, and
 redirects browsers to --url. If the move is interrupted, repeat the command.`,
 		Example: `  tradepost org move out acme --dir /var/lib/tradepost --sync 203.0.113.7:7400`}
-	sf.registerConfigAndDir(cmd, addressFlags...)
+	sf.registerSettings(cmd, func(name string) bool { return name == "dir" || slices.Contains(addressFlags, name) })
 	cmd.RunE = withOrg(c, func(ctx context.Context, host *client.Client, name string, _ []string) error {
-		if !cmd.Flags().Changed("dir") && sf.config == "" {
+		if !cmd.Flags().Changed("dir") {
 			return cli.UsageError("--dir", "give an empty directory for the master")
 		}
-		if !cmd.Flags().Changed("sync") && !cmd.Flags().Changed("advertise-sync") && sf.config == "" {
+		if !cmd.Flags().Changed("sync") && !cmd.Flags().Changed("advertise-sync") {
 			return cli.UsageError("--sync", "give the address at which replicas will reach the new master, such as 203.0.113.7:7400")
 		}
-		// The environment selects the host, whose settings must not become the new master's.
+		// --config and the environment select the host, whose settings must not become the new master's.
 		flagsOnly := &cli.Env{Process: &cli.Process{LookupEnv: func(string) (string, bool) { return "", false }}}
 		s, err := loadSettings(flagsOnly, &sf, cmd.Flags())
 		if err != nil {

@@ -76,8 +76,13 @@ func (sf *settingsFlags) registerConfigAndDir(cmd *cobra.Command, others ...stri
 }
 
 func (sf *settingsFlags) registerIf(cmd *cobra.Command, wanted func(name string) bool) {
+	cmd.Flags().StringVar(&sf.config, "config", "", "YAML file that overrides tradepost.yaml in --dir (default: $TRADEPOST_CONFIG)")
+	sf.registerSettings(cmd, wanted)
+}
+
+// registerSettings registers the flags of the wanted settings, without --config.
+func (sf *settingsFlags) registerSettings(cmd *cobra.Command, wanted func(name string) bool) {
 	f := cmd.Flags()
-	f.StringVar(&sf.config, "config", "", "YAML file that overrides tradepost.yaml in --dir (default: $TRADEPOST_CONFIG)")
 	defaults := config.Default()
 	defaults.Dir = "" // it depends on the machine
 	for _, s := range stringSettingFlags {
