@@ -86,5 +86,5 @@ func (w *Writer) OtherCopies() *api.NodeProblem {
 	folders := strings.Join(w.others[:min(3, len(w.others))], ", ")
 	return &api.NodeProblem{Code: CodeOther, Params: map[string]string{"folders": folders},
 		Message: "The disk for the second copy also holds another copy, which is left unchanged: " + folders,
-		Remedy:  "Have head office import that folder and make a backup, and then delete it."}
+		Remedy:  "Have head office import that folder if it has not done so, and then move it to another disk."}
 }
