@@ -142,7 +142,13 @@ func (s *Sheet) drawTable(doc *document) {
 		}
 		doc.Ln(-1)
 	}
-	drawHeaders := func() { drawRow(s.Headers, headerStyle, "B") }
+	headers := doc.wrapHeaders(s.Headers, widths)
+	drawHeaders := func() {
+		for _, row := range headers[:len(headers)-1] {
+			drawRow(row, headerStyle, "")
+		}
+		drawRow(headers[len(headers)-1], headerStyle, "B")
+	}
 	drawHeaders()
 	doc.SetHeaderFunc(drawHeaders)
 	defer doc.SetHeaderFunc(nil)
@@ -154,6 +160,28 @@ func (s *Sheet) drawTable(doc *document) {
 	}
 }
 
+// maxHeaderLines limits the height of a table's header, which is repeated on each page.
+const maxHeaderLines = 3
+
+// wrapHeaders breaks the headers to the widths of their columns, and returns at least one row of lines. The last row
+// holds all remaining text.
+func (d *document) wrapHeaders(headers []string, widths []float64) [][]string {
+	rows := [][]string{make([]string, len(headers))}
+	for i, header := range headers {
+		for row, rest := 0, pdf.LineOf(header); len(rest) > 0; row++ {
+			if row == len(rows) {
+				rows = append(rows, make([]string, len(headers)))
+			}
+			n := len(rest)
+			if row < maxHeaderLines-1 {
+				n = pdf.LineBreak(rest, d.Advances(rest, headerStyle), widths[i]-2*padding)
+			}
+			rows[row][i], rest = strings.TrimSpace(string(rest[:n])), rest[n:]
+		}
+	}
+	return rows
+}
+
 func texts(row []Cell) (out []string) {
 	for _, c := range row {
 		out = append(out, c.Text)
@@ -162,22 +190,34 @@ func texts(row []Cell) (out []string) {
 }
 
 // columnWidths divides the page width among the columns in proportion to their widest text. Only the
-// header, the first 200 rows and the totals are measured.
+// header, the first 200 rows and the totals are measured. If the page is too narrow, the headers get room for half their
+// text, and wrap.
 func (s *Sheet) columnWidths(doc *document) []float64 {
-	available, total := doc.textWidth(), 0.0
-	out := make([]float64, len(s.Headers))
+	widths, total := s.measureColumns(doc, 1)
+	if total > doc.textWidth() {
+		widths, total = s.measureColumns(doc, 0.5)
+	}
+	for i := range widths {
+		widths[i] *= min(doc.textWidth()/total, 1.6)
+	}
+	return widths
+}
+
+// measureColumns returns the widths that hold the cells, each word of a header, and the given share of the whole header.
+func (s *Sheet) measureColumns(doc *document, headerShare float64) (out []float64, total float64) {
+	out = make([]float64, len(s.Headers))
 	for i, header := range s.Headers {
-		out[i] = doc.Width(pdf.LineOf(header), headerStyle)
+		out[i] = headerShare * doc.Width(pdf.LineOf(header), headerStyle)
+		for word := range strings.FieldsSeq(header) {
+			out[i] = max(out[i], doc.Width(pdf.LineOf(word), headerStyle))
+		}
 		for _, row := range append(s.Rows[:min(len(s.Rows), 200):min(len(s.Rows), 200)], s.Totals) {
 			if row != nil {
 				out[i] = max(out[i], doc.Width(pdf.LineOf(row[i].Text), headerStyle))
 			}
 		}
-		out[i] = min(out[i]+5, available/2)
+		out[i] = min(out[i]+5, doc.textWidth()/2)
 		total += out[i]
 	}
-	for i := range out {
-		out[i] *= min(available/total, 1.6)
-	}
-	return out
+	return out, total
 }

@@ -43,11 +43,11 @@ func TestSheet_PDFOfAnyText(t *testing.T) {
 	}
 }
 
-// pageText returns the content streams of a PDF with one title, without the high bytes of ASCII text.
-func pageText(t *testing.T, title string, fonts pdf.Fonts) string {
+// pageText returns the content streams of a PDF, without the high bytes of ASCII text.
+func pageText(t *testing.T, title string, fonts pdf.Fonts, sheets ...*render.Sheet) string {
 	t.Helper()
 	var file, text bytes.Buffer
-	if err := (&render.File{Title: title, Fonts: fonts}).PDF(&file); err != nil {
+	if err := (&render.File{Title: title, Fonts: fonts, Sheets: sheets}).PDF(&file); err != nil {
 		t.Fatal(err)
 	}
 	for _, stream := range bytes.Split(file.Bytes(), []byte("\nstream\n"))[1:] {
@@ -85,5 +85,15 @@ func TestPDF_ReportsMissingCharacters(t *testing.T) {
 	}
 	if _, err := pdf.LoadFonts([]string{"pdf.go"}); err == nil {
 		t.Error("LoadFonts accepted a file that is not a font")
+	}
+}
+
+func TestPDF_WrapsHeaders(t *testing.T) {
+	s := new(render.Sheet)
+	for range 9 {
+		s.Headers, s.Kinds = append(s.Headers, "Over 90 days overdue"), append(s.Kinds, crm.Decimal)
+	}
+	if got := strings.Count(pageText(t, "Receivables", nil, s), "overdue"); got != 9 {
+		t.Errorf("got the last word of %d headers, want 9", got)
 	}
 }
