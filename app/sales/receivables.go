@@ -78,8 +78,9 @@ func Receivables(rd *app.Reader, q api.ReceivablesQuery) (out api.ReceivablesRep
 func (a *aging) row(currency string) api.ReceivableRow {
 	var amounts [len(a)]string
 	for i, v := range a {
-		if v.IsNull() {
-			v = crm.DecimalValue(0, money.MinorDigits(currency), currency)
+		// Adding zero gives a missing or whole amount the decimal places of its currency.
+		if padded, fits := crm.Add(v, crm.DecimalValue(0, money.MinorDigits(currency), currency)); fits {
+			v = padded
 		}
 		amounts[i] = v.Number()
 	}

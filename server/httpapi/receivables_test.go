@@ -59,7 +59,7 @@ func TestReceivables_Export(t *testing.T) {
 	t.Parallel()
 	s := newSalesAnalysisTest(t)
 	s.add("invoice", `{"account":%q,"status":"issued","invoice_date":"2026-08-01","due_date":"2026-08-31","total":"1200.00 EUR"}`, s.acme)
-	s.add("payment", `{"account":%q,"payment_date":"2026-09-20","amount":"1.00 EUR"}`, s.acme)
+	s.add("payment", `{"account":%q,"payment_date":"2026-09-20","amount":"1 EUR"}`, s.acme)
 	const file, amounts = "/api/v1/reports/receivables/file?format=csv&as_of=2026-09-30", ",EUR,0.00,1200.00,0.00,0.00,0.00,-1.00,1199.00\n"
 	wantTexts(t, s.do(t, "system", "GET", file, "", 200), "Customer,Currency,Not yet due,1–30 days overdue,", "Acme"+amounts, "Total"+amounts, "2026-09-30")
 	s.do(t, s.ana, "GET", file, "", 403)
