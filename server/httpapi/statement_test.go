@@ -35,6 +35,21 @@ func TestStatement_ExplainsTheBalanceInEachCurrency(t *testing.T) {
 	m.do(t, "system", "GET", path+"&from=2026-10-01", "", 400)
 }
 
+func TestStatement_MovedCreditIsNotARefund(t *testing.T) {
+	m, _, account, _ := newDocumentServer(t)
+	const invoice = `{"account":%q,"status":"issued","invoice_date":"2026-09-01","total":"100.00 EUR"}`
+	from, to := m.create(t, "system", "invoice", invoice, account), m.create(t, "system", "invoice", invoice, account)
+	const payment = `{"invoice":%q,"payment_date":"2026-09-02","amount":%q,"method":%q}`
+	m.create(t, "system", "payment", payment, from, "130.00 EUR", "cash")
+	m.create(t, "system", "payment", payment, from, "-30.00 EUR", "moved_credit")
+	m.create(t, "system", "payment", payment, to, "30.00 EUR", "moved_credit")
+	file := m.do(t, "system", "GET", "/api/v1/account/"+account+"/statement?to=2026-09-30&language=en", "", 200)
+	text := strings.Join(pdfPages(t, "statement", []byte(file)), "|")
+	if strings.Count(text, "Moved credit") != 2 || strings.Contains(text, "Refund") {
+		t.Errorf("got %s, want two rows of moved credit and no refund", text)
+	}
+}
+
 func TestPaymentsByMonth_AreInOrderAcrossCurrencies(t *testing.T) {
 	m, _, account, _ := newDocumentServer(t)
 	for date, amount := range map[string]string{"2020-01-10": "1.00 EUR", "2020-02-10": "1.00 GBP"} {

@@ -186,7 +186,10 @@ func (s *statement) rows(c sales.Statement) [][]string {
 	kinds := map[string]string{"invoice": say("Invoice"), "credit_note": say("Credit note"), "payment": say("Payment")}
 	for _, e := range c.Entries {
 		kind := kinds[e.Entity.Name]
-		if e.Entity.Name == "payment" && e.Amount.Int() > 0 {
+		switch isPayment := e.Entity.Name == "payment"; {
+		case isPayment && e.Text(field.Method) == "moved_credit":
+			kind = s.texts.Choice("Moved credit")
+		case isPayment && e.Amount.Int() > 0:
 			kind = say("Refund")
 		}
 		description := join(" · ", join(" ", kind, e.Text(field.Number)), e.Text(field.PurchaseOrder), e.Text(field.Reference))
