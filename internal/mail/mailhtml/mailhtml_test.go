@@ -100,8 +100,23 @@ func TestForDisplay(t *testing.T) {
 func TestToText(t *testing.T) {
 	got := ToText(`<title>x</title><style>p{}</style><p>Fish  &amp;
 		<b>chip</b>s<br>today</p><ol><li><p>one</p></li><li>two</li></ol><table><tr><td>a</td><td>b</td></tr></table><a href="https://a.example">Order</a>`)
-	if want := "Fish & chips\ntoday\n\n1. one\n2. two\n\na b\n\nOrder (https://a.example)"; got != want {
+	if want := "Fish & chips\ntoday\n\n1. one\n2. two\n\na | b\n\nOrder (https://a.example)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestToTextKeepsTheMeaning(t *testing.T) {
+	for source, want := range map[string]string{
+		`10<sup>3</sup> Acme<sup>®</sup>`:      "10^3 Acme®",
+		`<s>10</s> 20<del></del>`:              "~~10~~ 20",
+		`<del><p>a</p><p>b</p></del>c`:         "~~a~~\n\n~~b~~\n\nc",
+		`<ol start=4><li>a<li value=9>b<li>c`:  "4. a\n9. b\n10. c",
+		`<tr><td>B<td><td>5<tr><td><td>2<td>6`: "B | | 5\n| 2 | 6",
+		`<table><tr><td><td>Hello<td>`:         "Hello",
+	} {
+		if got := ToText(source); got != want {
+			t.Errorf("%s: got %q, want %q", source, got, want)
+		}
 	}
 }
 

@@ -16,7 +16,8 @@ const maxQuoteDepth = 8
 const maxQuotes = 10_000
 
 // ToText returns the plain text of HTML. Paragraphs are separated by a blank line, list items start with "- "
-// or a number, quoted lines start with ">", and a link is followed by its target in parentheses.
+// or a number, quoted lines start with ">", and a link is followed by its target in parentheses. A superscript
+// follows "^", struck text is between "~~", and table cells on one line are separated by "|".
 func ToText(source string) string {
 	return strings.Trim(strings.Join(render(source).lines, "\n"), "\n")
 }
@@ -77,6 +78,12 @@ type renderer struct {
 	lastQuotes int // the quote depth of the latest line
 	pre        bool
 	hidden     bool
+
+	raised    bool // a "^" is due before the next text
+	struck    bool // the next text is struck
+	inStrike  bool // the line has a "~~" that is not closed yet
+	cells     int  // the cells of this row that were opened since the latest text
+	inColumns bool // this table has had two cells on one line, so an empty first cell is unlikely to be a margin
 }
 
 func render(source string) *renderer {
@@ -100,6 +107,9 @@ func render(source string) *renderer {
 
 func (r *renderer) tag(t html.Token) {
 	opens := t.Type != html.EndTagToken
+	if t.Data == "tr" || t.Data == "table" {
+		r.cells, r.inColumns = 0, r.inColumns && t.Data == "tr"
+	}
 	switch t.Data {
 	case "script", "style", "title", "iframe", "noscript", "noembed", "noframes":
 		r.hidden = opens
@@ -114,6 +124,15 @@ func (r *renderer) tag(t html.Token) {
 		r.pre = opens
 	case "td", "th":
 		r.space = true
+		if opens {
+			r.cells++
+		}
+	case "sup":
+		r.raised = opens
+	case "s", "strike", "del":
+		if r.struck = opens; !opens {
+			r.endStrike()
+		}
 	case "blockquote":
 		r.endParagraph()
 		if opens {
@@ -127,7 +146,7 @@ func (r *renderer) tag(t html.Token) {
 		}
 		r.endParagraph()
 		if opens && t.Data == "ol" {
-			r.lists = append(r.lists, 1)
+			r.lists = append(r.lists, listNumber(t, "start", 1))
 		} else if opens {
 			r.lists = append(r.lists, 0)
 		}
@@ -135,6 +154,7 @@ func (r *renderer) tag(t html.Token) {
 		r.endLine()
 		r.marker = ""
 		if i := len(r.lists) - 1; opens && i >= 0 && r.lists[i] > 0 {
+			r.lists[i] = listNumber(t, "value", r.lists[i])
 			r.marker = strconv.Itoa(r.lists[i]) + ". "
 			r.lists[i]++
 		} else if opens {
@@ -151,6 +171,14 @@ func (r *renderer) tag(t html.Token) {
 	}
 }
 
+// listNumber returns the positive number in an attribute, or else fallback.
+func listNumber(t html.Token, name string, fallback int) int {
+	if n, err := strconv.ParseInt(attribute(t, name), 10, 32); err == nil && n > 0 {
+		return int(n)
+	}
+	return fallback
+}
+
 // text adds a text token that ends at the offset end.
 func (r *renderer) text(s string, end int) {
 	for _, c := range s {
@@ -160,14 +188,40 @@ func (r *renderer) text(s string, end int) {
 		case !r.pre && unicode.IsSpace(c):
 			r.space = true
 		default:
-			if r.line.Len() == 0 {
-				r.startLine()
-			} else if r.space {
-				r.line.WriteByte(' ')
+			r.separate()
+			if r.struck && !r.inStrike {
+				r.line.WriteString("~~")
 			}
-			r.space, r.contentEnd = false, end
+			if r.raised && !unicode.Is(unicode.So, c) { // a symbol such as ® means the same on the line
+				r.line.WriteByte('^')
+			}
+			r.inStrike, r.raised, r.contentEnd = r.struck, false, end
 			r.line.WriteRune(c)
 		}
+	}
+}
+
+// separate writes what is due between the latest text and the next.
+func (r *renderer) separate() {
+	switch {
+	case r.line.Len() == 0:
+		r.startLine()
+		if r.inColumns && r.cells > 1 {
+			r.line.WriteString(strings.Repeat("| ", r.cells-1))
+		}
+	case r.cells > 0:
+		r.line.WriteString(" " + strings.Repeat("| ", r.cells))
+		r.inColumns = true
+	case r.space:
+		r.line.WriteByte(' ')
+	}
+	r.space, r.cells = false, 0
+}
+
+func (r *renderer) endStrike() {
+	if r.inStrike {
+		r.line.WriteString("~~")
+		r.inStrike = false
 	}
 }
 
@@ -186,6 +240,7 @@ func (r *renderer) startLine() {
 }
 
 func (r *renderer) endLine() {
+	r.endStrike()
 	if r.line.Len() > 0 {
 		r.lines = append(r.lines, r.line.String())
 		r.line.Reset()
