@@ -200,6 +200,8 @@ func (s NodeStatus) admissionReason(h *syncproto.Hello) string {
 		return "the node was thawed"
 	case s.missedWelcome(h):
 		return "the disk missed the reply to its last admission"
+	case s.Admitted && h.Incarnation == 0 && s.Info.Role == auth.RoleMaster: // a master does not store its incarnation
+		return "the master restarted or reconnected"
 	case !s.Admitted || h.Incarnation == 0:
 		return "the disk is new"
 	case h.Incarnation > s.State.Incarnation:
