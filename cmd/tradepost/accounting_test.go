@@ -49,7 +49,7 @@ func TestAccounting_ReportsAgreeWithTheDocuments(t *testing.T) {
 	want("110.00 USD", "payment", "sum(amount)", "--filter", "historical != true")
 	wantContains(t, mustRun(t, d, "record", "customer", "show", acme), "-101.51 EUR after 9.51 EUR of unallocated payments")
 	for name, texts := range map[string][]string{
-		"Receivables": {"-92.00"}, "Aged receivables": {"Acme", "-92.00"}, "Unallocated payments": {"Acme", "9.51"},
+		"Receivables": {"-92.00"}, "Aged invoice balances as of today": {"Acme", "-92.00"}, "Unallocated payments": {"Acme", "9.51"},
 		"Invoiced by month": {"100.04", "120.05"}, "Credited by month": {"100.04", "120.05"}, "Payments by month": {"101.51"},
 		"Tax invoiced by rate": {"TVA", "100.04", "20.01"}, "Tax credited by rate": {"TVA", "100.04", "20.01"},
 		"Invoiced by territory": {"paris", "120.05"}, "Credited by territory": {"paris", "120.05"},

@@ -191,7 +191,7 @@ const definitions: Record<string, Definition> = {
     group: (r) => linked(invoiceOf(r), "account").territory,
     value: net,
   },
-  "Aged receivables": {
+  "Aged invoice balances as of today": {
     entity: "invoice",
     where: outstanding,
     group: (r, account) =>

@@ -57,7 +57,7 @@ const builtinNames = (): Record<string, string> => ({
   "Other charges credited by rate": i18n.t("Other charges credited by rate"),
   "Invoiced by territory": i18n.t("Invoiced by territory"),
   "Credited by territory": i18n.t("Credited by territory"),
-  "Aged receivables": i18n.t("Aged receivables"),
+  "Aged invoice balances as of today": i18n.t("Aged invoice balances as of today"),
 });
 
 // displayName returns the name to show for a report or dashboard.
