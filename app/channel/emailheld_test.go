@@ -217,11 +217,13 @@ func TestEmail_AnswerToAnErasedEmailKeepsOnlyItsOwnWords(t *testing.T) {
 
 	const quote = "\r\n\r\nLe 2 janv. 2027, Rui Costa <rui@acme.test> a écrit :\r\n> My asthma\r\n"
 	const outlook = "\r\n\r\nFrom: Rui Costa\r\nSent: Monday\r\nSubject: Asthma\r\n\r\nMy asthma"
+	const signed = "\r\n\r\n____\r\nDe : Rui Costa <rui@acme.test>\r\nEnvoyé : lundi\r\nObjet : Asthma\r\n\r\nMy asthma\r\nRui\r\n\r\n"
 	for i, m := range []struct{ from, cites, subject, text, wantSubject, wantText, wantCase string }{
 		{eva, "<r1@acme.test>", "Re: Asthma", "Top" + quote, "Top", "Top", continued},
 		{bo, "<r1@acme.test>", "Re: Asthma", "Above" + quote + "Below", "Above Below", "Above\n\nBelow", continued},
 		{eva, "<e1@acme.test> <r1@acme.test>", "For Rui Costa", "Ask Rui Costa" + quote, "For …", "Ask (erased)", continued},
 		{bo, "<r1@acme.test>", "Re: Asthma", "Unmarked" + outlook, "Unmarked", "Unmarked", continued},
+		{bo, "<r1@acme.test>", "Re: Asthma", "Signed" + signed + "My answer", "Signed My answer", "Signed\n\nMy answer", continued},
 		{eva, "<e2@acme.test> <r2@acme.test>", "Re: Invoice", "Mine" + quote, "Re: Invoice", "Mine", "Invoice"},
 		{"x@other.test", "<r1@acme.test>", "Re: Asthma", "No quote", "No quote", "No quote", "No quote"},
 	} {
@@ -235,7 +237,7 @@ func TestEmail_AnswerToAnErasedEmailKeepsOnlyItsOwnWords(t *testing.T) {
 	}
 	e.WantCount(t, "case", `status != "closed"`, 3)
 	e.WantColumn(t, "case", `status != "closed" && description != null`, "description", "Text", "No quote")
-	e.WantCount(t, "held_email", `reason == "incomplete"`, 0) // accepting it could add nothing
+	e.WantCount(t, "held_email", `reason == "incomplete"`, 1) // the quote without a signature
 	if cut := e.one("activity", `subject == "Unmarked"`); !strings.Contains(cut.Text("delivery_note"), "may be missing") {
 		t.Errorf("got %s, want a warning of missing answers", cut.Fields)
 	}
@@ -312,6 +314,33 @@ func TestEmail_ErasedPersonIsRecognizedByAddress(t *testing.T) {
 	e.one("held_email", `reason == "deleted" && sender == null`)
 	e.one("activity", `subject == "After"`)
 	e.WantCount(t, "activity", `subject == "Before"`, 0)
+}
+
+func TestEmail_ForwardOfAnErasedEmailKeepsItsOwnFiles(t *testing.T) {
+	e := newEmailTest(t, "")
+	const rui = "Rui Costa <rui@acme.test>"
+	e.Patch(t, "contact", e.contact, api.Fields{"first_name": "Rui"})
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+	e.eraseContact()
+	part := func(kind, name string) string {
+		return "--b\r\nContent-Type: " + kind + "\r\nContent-Disposition: attachment; filename=" + name + "\r\n"
+	}
+	e.appendAt("INBOX", time.Time{}, "From: bo@bolt.test", "Subject: TR: Asthma", "Content-Type: multipart/mixed; boundary=b", "",
+		"--b", "", "Our order", "", "De : "+rui, "Date : lundi", "Objet : Asthma", "", "My asthma is worse.", "", "Call me.",
+		part("application/pdf", "order.pdf"), "Signed",
+		part("message/rfc822", "original.eml"), "From: "+rui, "Subject: Asthma", "", "My asthma is worse.",
+		part("message/rfc822", "answer.eml"), "From: bo@bolt.test", "To: "+rui, "Subject: Pool", "", "Get well.",
+		"--b--")
+	entry := e.one("held_email", `reason == "incomplete"`)
+	held := entry.Text("description")
+	if !strings.Contains(held, "text in or below") || !strings.Contains(held, "attachments") {
+		t.Errorf("got %q, want to learn that text and attachments were left out", held)
+	}
+	e.WantColumn(t, "file", "", "name", "order.pdf")
+	got := e.one("activity", `sender == "bo@bolt.test"`)
+	if !strings.Contains(got.Text("delivery_note"), "(answer.eml)") || strings.Contains(got.Text("body"), "sthma") {
+		t.Errorf("got %s, want a note that names answer.eml, and no quote", got.Fields)
+	}
 }
 
 func TestEmail_ColleagueOfTheCustomerJoinsTheCase(t *testing.T) {

@@ -2,6 +2,7 @@ package email
 
 import (
 	"cmp"
+	"fmt"
 	netmail "net/mail"
 	"regexp"
 	"slices"
@@ -126,9 +127,29 @@ func (p *planner) isErased(r *crm.Record) (bool, error) {
 
 // The notes of an email that has lost its quotes.
 const (
-	noteQuote   = "It answers an erased email, so what it quotes is only on the mail server."
-	noteAnswers = "It answers an erased email. Its quote is only on the mail server, and files or answers below the quote may be missing."
+	noteQuote   = "It quotes an erased email. The quote is only on the mail server."
+	noteAnswers = "It quotes an erased email. The quote is only on the mail server, and answers in or below it may be missing."
+	noteFiles   = "It quotes an erased email. The quote, any answers in it, and some files (%s) are only on the mail server."
 )
+
+// reportQuote returns the note of a message that has lost its quotes. If what it lost may be the author's own, it also
+// lists the message as incomplete. Only the note names files, because an entry must not quote the message.
+func (p *plan) reportQuote() string {
+	m, note := p.message, noteQuote
+	var reasons []string
+	if m.isCut {
+		note, reasons = noteAnswers, append(reasons, "text in or below the quote of an erased email was left out")
+	}
+	if len(m.lostFiles) > 0 {
+		note = fmt.Sprintf(noteFiles, strings.Join(m.lostFiles, ", "))
+		reasons = append(reasons, "attachments that may repeat an erased email were left out")
+	}
+	if len(reasons) > 0 {
+		reason := strings.Join(reasons, "; ") + "; compare it with the original on the mail server"
+		p.hold(catalog.HeldIncomplete, &crm.Error{Code: CodeUnparsed, Message: reason})
+	}
+	return note
+}
 
 // mayBeQuotedIn reports whether m may repeat erased content other than the people's names, addresses and numbers.
 func (e erasure) mayBeQuotedIn(m *incoming) bool {
@@ -148,22 +169,47 @@ func (e erasure) isNamedIn(text string) bool { return e.mask(text, "") != text }
 // does not change what m shares with its copies.
 func (e erasure) removeFrom(m *incoming, box *mailbox) {
 	if e.mayBeQuotedIn(m) {
-		text := quoting.Remove(m.Text, e.isNamedIn)
-		m.dropQuote(text.Own, text.Cut)
+		text := m.Text
+		for _, person := range e.people {
+			text = person.RemoveSignedQuotes(text)
+		}
+		rest := quoting.Remove(text, e.isNamedIn)
+		e.dropQuote(m, rest.Own, rest.Cut)
 	}
 	e.maskIn(m, box)
 }
 
-// dropQuote gives m a text without a quote, and removes the parts that may repeat the quote. isCut means that the text
-// may lack some of the author's own words.
-func (m *incoming) dropQuote(text string, isCut bool) {
+// dropQuote gives m a text without a quote, and removes the HTML and the attached emails that repeat the quote. Other
+// files and images stay, because nothing shows whose they are. isCut means that the text may lack some of the author's
+// own words.
+func (e erasure) dropQuote(m *incoming, text string, isCut bool) {
 	reduced := *m.Message
-	reduced.Text, reduced.HTML, reduced.Images, reduced.Attachments = text, "", nil, nil
-	if m.Forwarded() == nil { // a forward has the files of its original
-		reduced.Attachments = slices.DeleteFunc(slices.Clone(m.Attachments), mayBeCopy)
+	_, images := mailparse.ExtractImages([]byte(m.HTML), slices.Clone(m.Images))
+	reduced.Text, reduced.HTML, reduced.Images, reduced.Attachments = text, "", images, nil
+	for _, f := range m.Attachments {
+		switch isCopy, isCertain := e.isRepeatedIn(f, m); {
+		case !isCopy:
+			reduced.Attachments = append(reduced.Attachments, f)
+		case !isCertain:
+			m.lostFiles = append(m.lostFiles, cmp.Or(e.maskSubject(f.Name), omission))
+		}
 	}
-	m.isCut = m.isCut || isCut || len(m.Images) > 0 || len(reduced.Attachments) < len(m.Attachments)
-	m.Message, m.lostQuote = &reduced, true
+	isStub := len(mailhtml.ToText(m.HTML)) > 2*len(m.Text) // the HTML says more than the text
+	m.Message, m.lostQuote, m.isCut = &reduced, true, m.isCut || isCut || isStub
+}
+
+// isRepeatedIn reports whether an attachment of m may repeat what was erased. That is certain if one of the people sent it.
+func (e erasure) isRepeatedIn(f mail.Attachment, m *incoming) (isCopy, isCertain bool) {
+	if !mayBeCopy(f) {
+		return false, false
+	}
+	data := f.Data[:min(len(f.Data), fetchBytes)]
+	original := mailparse.Parse(data)
+	if e.has(original.From) {
+		return true, true
+	}
+	isCited := e.loss >= lostWords && slices.Contains(m.References, original.ID)
+	return isCited || e.isNamedIn(original.Text) || e.isNamedIn(channel.Clip(string(data), channel.MaxBody)), false
 }
 
 // maskIn removes the people's identifiers and subjects from all parts of m.

@@ -86,7 +86,7 @@ func (e erasedParties) removeFrom(m *incoming, box *mailbox) {
 			rest, inDoubt := person.ReplaceQuotes(text, crm.ErasedText)
 			text, isCut = rest, isCut || inDoubt
 		}
-		m.dropQuote(text, isCut)
+		erasure{people: e.quoted}.dropQuote(m, text, isCut)
 	}
 	if people := slices.Concat(e.quoted, e.recipients); len(people) > 0 {
 		erasure{people: people}.maskIn(m, box)

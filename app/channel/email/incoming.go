@@ -49,9 +49,10 @@ type incoming struct {
 	fallback  fallback
 	rejected  error // the cause of the fallback
 
-	citesLink, lostTokens bool // see redact
-	lostQuote             bool // see dropQuote
-	isCut                 bool // what it lost may be the author's own
+	citesLink, lostTokens bool     // see redact
+	lostQuote             bool     // see dropQuote
+	isCut                 bool     // the text that it lost may be the author's own
+	lostFiles             []string // names of the attachments that it lost, and that may be the author's own
 }
 
 // A folder is a folder under one UIDVALIDITY.
@@ -215,10 +216,8 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 	if m.lostTokens {
 		notes = append(notes, noteTokens)
 	}
-	if m.isCut {
-		notes = append(notes, noteAnswers)
-	} else if m.lostQuote {
-		notes = append(notes, noteQuote)
+	if m.lostQuote {
+		notes = append(notes, p.reportQuote())
 	}
 	if b.note != "" {
 		notes = append(notes, b.note)

@@ -213,6 +213,17 @@ func (m *Matcher) markAttributed(lines []line, isOurs bool) (subjects []string) 
 // certainLines returns how many lines at the start of an email without quote marks are certainly the person's, although
 // whoever passed it on may have written below it: those up to the person's signature, or else its only paragraph.
 func (m *Matcher) certainLines(body []line) int {
+	if n := m.signedLines(body); n > 0 {
+		return n
+	}
+	if len(body) > 1 && slices.ContainsFunc(body[1:], func(l line) bool { return l.afterBlank }) {
+		return 0
+	}
+	return len(body)
+}
+
+// signedLines returns the number of lines up to and including the person's signature, or 0 if there is none.
+func (m *Matcher) signedLines(body []line) int {
 	isSignature := func(l line) bool {
 		words := phrase(l.text)
 		return slices.ContainsFunc(m.identifiers, func(id Identifier) bool {
@@ -223,10 +234,7 @@ func (m *Matcher) certainLines(body []line) int {
 	if i := slices.IndexFunc(body, isSignature); i > 0 {
 		return i + 1
 	}
-	if len(body) > 1 && slices.ContainsFunc(body[1:], func(l line) bool { return l.afterBlank }) {
-		return 0
-	}
-	return len(body)
+	return 0
 }
 
 // AttributedSubjects returns the subjects of the person's emails that a plain text forwards or quotes with their headers.

@@ -25,6 +25,24 @@ func TestFingerprints(t *testing.T) {
 	}
 }
 
+func TestFingerprints_RemoveSignedQuotes(t *testing.T) {
+	ids := slices.Concat(mention.OfName("Ann", "", "Lee"), mention.OfValue(crm.EmailValue("ann@x.test")))
+	f := mention.NewFingerprints("ann@x.test", ids, "")
+	const from = "Mine\n____\nDe : Ann Lee <ann@x.test>\nObjet : Loan\n\nHi\n\nI cannot pay.\n"
+	if got, want := f.RemoveSignedQuotes(from+"Ann Lee\nPS\n\nMine too"), "Mine\n\nPS\n\nMine too"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	for _, text := range []string{
+		from + "\nMine too",
+		"From: Bo <bo@x.test>\nSubject: Pool\n\nAsk\nAnn Lee\n\nMine",
+		"On 2 Jan 2027, ann@x.test wrote:\n> One\nMine\n> Ann Lee",
+	} {
+		if got := f.RemoveSignedQuotes(text); got != text {
+			t.Errorf("got %q, want %q", got, text)
+		}
+	}
+}
+
 func TestFingerprints_ReplaceQuotes(t *testing.T) {
 	ids := slices.Concat(mention.OfName("Ann", "", "Lee"), mention.OfValue(crm.EmailValue("ann@x.test")))
 	f := mention.NewFingerprints("ann@x.test", ids, "Loan")
@@ -35,7 +53,7 @@ func TestFingerprints_ReplaceQuotes(t *testing.T) {
 		inDoubt    bool
 	}{
 		{from + "Loan\n\nI cannot pay.\n", from + "X\n\nX\n", false},
-		{from + "Loan\n\nHi\n\nI cannot pay.\nAnn\n1 Elm Road\n\nMine too", from + "X\n\nX\n\nMine too", true},
+		{from + "Loan\n\nHi\n\nI cannot pay.\nAnn\nPS\n\nMine too", from + "X\n\nX\nPS\n\nMine too", false},
 		{from + "Loan\n\nHi\n\nI cannot pay.", from + "X\n\nX", true},
 		{wrote + "> One\n> Two\nMine\n> Three", wrote + "> X\nMine\n> X", false},
 		{other, other, false},
