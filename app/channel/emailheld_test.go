@@ -337,6 +337,7 @@ func TestEmail_ForwardOfAnErasedEmailKeepsItsOwnFiles(t *testing.T) {
 		t.Errorf("got %q, want to learn that text and attachments were left out", held)
 	}
 	e.WantColumn(t, "file", "", "name", "order.pdf")
+	e.WantColumn(t, "case", "", "subject", "Our order")
 	got := e.one("activity", `sender == "bo@bolt.test"`)
 	if !strings.Contains(got.Text("delivery_note"), "(answer.eml)") || strings.Contains(got.Text("body"), "sthma") {
 		t.Errorf("got %s, want a note that names answer.eml, and no quote", got.Fields)

@@ -278,8 +278,9 @@ func (e erasure) maskSubject(subject string) string {
 
 const maxOpening = 80 // bytes
 
-// openingOf returns the first words of a text, as a subject.
+// openingOf returns the first words of a text outside its quotes and their headers, as a subject.
 func openingOf(text string) string {
+	text = quoting.Remove(text, func(line string) bool { return strings.Contains(line, crm.ErasedText) }).Own
 	text = strings.Join(strings.Fields(strings.ReplaceAll(text, crm.ErasedText, omission)), " ")
 	if len(text) > maxOpening {
 		return channel.Clip(text, maxOpening) + omission
