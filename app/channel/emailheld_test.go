@@ -344,6 +344,16 @@ func TestEmail_ForwardOfAnErasedEmailKeepsItsOwnFiles(t *testing.T) {
 	}
 }
 
+func TestEmail_LongSubjectIsKeptAboveTheBody(t *testing.T) {
+	e := newEmailTest(t, "")
+	subject := strings.Repeat("parts ", 50) + "and cancel order 4711"
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+	e.deliver(heldBox, "rui@acme.test", subject)
+	e.awaitSync(heldBox, 1, 0, 0)
+	e.WantColumn(t, "activity", "", "body", subject+"\n\nText")
+	e.WantColumn(t, "case", "", "description", subject+"\n\nText")
+}
+
 func TestEmail_ColleagueOfTheCustomerJoinsTheCase(t *testing.T) {
 	e := newEmailTest(t, "")
 	e.Create(t, "contact", api.Fields{"last_name": "Lima", "email": "eva@acme.test", "account": e.account})

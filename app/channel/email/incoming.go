@@ -207,7 +207,7 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 			p.files = append(p.files, file{mail.Attachment{Name: name, Data: f.Data}, m.activity.Derive(key)})
 		}
 	}
-	b := fitBody(m.Text, m.HTML)
+	b := fitBody(m.withLongSubject(m.Text), m.htmlWithLongSubject())
 	parts := slices.Concat(m.Attachments, m.Images, b.images)
 	if html := m.linkImages(b.html, parts); html != b.html && channel.BodyFits(b.text, html) { // else they are attachments
 		b.html = html
@@ -231,6 +231,22 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 		attach(strconv.Itoa(i), f)
 	}
 	v[field.DeliveryNote] = crm.TextValue(channel.Clip(strings.Join(notes, " "), maxNote))
+}
+
+// withLongSubject puts the subject above a text if it is too long for its own field.
+func (m *incoming) withLongSubject(text string) string {
+	if len(m.Subject) <= maxSubject {
+		return text
+	}
+	return strings.TrimSpace(m.Subject + "\n\n" + text)
+}
+
+// htmlWithLongSubject is like withLongSubject for the HTML, if there is any.
+func (m *incoming) htmlWithLongSubject() string {
+	if len(m.Subject) <= maxSubject || m.HTML == "" {
+		return m.HTML
+	}
+	return mailhtml.FromText(m.Subject) + mailhtml.Simplify(m.HTML)
 }
 
 // linkImages makes the cid: URLs of sanitized HTML name the files that store the parts.
