@@ -18,7 +18,7 @@ export function SecondCopyProblem({ problem }: { problem: NodeProblem }) {
 // OtherCopyProblem says that the second disk holds work that this node does not have.
 export function OtherCopyProblem({ problem }: { problem: NodeProblem }) {
   return i18n.t(
-    "The disk for the second copy also holds another copy, which is left unchanged: {folders}. Have head office import that folder and make a backup, and then delete it.",
+    "The disk for the second copy also holds another copy, which is left unchanged: {folders}. Have head office import that folder if it has not done so, and then move it to another disk.",
     { folders: problem.params?.folders },
   );
 }
