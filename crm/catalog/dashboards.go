@@ -119,7 +119,8 @@ var builtinDashboards = []struct {
 		{"Other charges credited by rate", "credit_note", "freight_tax_rate", otherByRate, hasOther, "credit_date:last_month", "", "table", 2},
 		{"Invoiced by territory", "invoice", "issued_territory", netAndTax, issued, "invoice_date:last_month", "", "table", 2},
 		{"Credited by territory", "credit_note", "invoice.issued_territory", netAndTax, issued, "credit_date:last_month", "", "table", 2},
-		{"Aged invoice balances as of today", "invoice", "account, (due_date-today):30 as days_until_due", "sum(balance) as open", OutstandingInvoices, "", "", "pivot", 4}}},
+		{"Aged invoice balances as of today", "invoice", "account, (due_date-today):30 as days_until_due", "sum(balance) as open",
+			OutstandingInvoices, "", "", "pivot", 4}}},
 }
 
 // DashboardRequests returns one request per built-in dashboard, which creates the dashboard and its

@@ -162,12 +162,13 @@ func (Business) MayDisclose(*decide.Draft, *crm.Record) (bool, error) { return t
 
 // otherDerivedFields lists the fields other than amounts that Derive may set.
 var otherDerivedFields = map[string][]string{
-	"opportunity":      {field.Probability, field.ForecastCategory, field.Result},
-	"lead":             {field.ConvertedAt},
-	"contact":          {field.PersonalAccount},
-	"order":            {field.Approval, field.ApprovalReason, field.ShipmentStatus, field.InvoiceStatus},
-	"order_line":       {field.Shipped, field.Invoiced},
-	"invoice":          {field.DueDate, field.Snapshot, field.IssuedTerritory, field.IssuedRate, field.OtherTax, field.OtherTaxable, field.OpeningPaid, field.OpeningCredited},
+	"opportunity": {field.Probability, field.ForecastCategory, field.Result},
+	"lead":        {field.ConvertedAt},
+	"contact":     {field.PersonalAccount},
+	"order":       {field.Approval, field.ApprovalReason, field.ShipmentStatus, field.InvoiceStatus},
+	"order_line":  {field.Shipped, field.Invoiced},
+	"invoice": {field.DueDate, field.Snapshot, field.IssuedTerritory, field.IssuedRate, field.OtherTax, field.OtherTaxable,
+		field.OpeningPaid, field.OpeningCredited},
 	"credit_note":      {field.Snapshot, field.OtherTax, field.OtherTaxable},
 	"invoice_line":     {field.TaxableAmount, field.TaxShare},
 	"credit_note_line": {field.TaxableAmount, field.TaxShare},
