@@ -152,7 +152,7 @@ var neededFields = strings.Fields(`contact.last_name lead.last_name
 	user.site letterhead.site share.user share.edit saved_report.group saved_report.measure
 	report_schedule.report report_schedule.node report_schedule.every report_schedule.format retention_rule.counted_from
 	retention_rule.active credential.secret order_line.product order_line.unit_price quote_line.unit_price
-	invoice_line.unit_price`)
+	invoice_line.unit_price return_order.status`)
 
 func (g *generator) wantsOptional(e *crm.Entity, f *crm.Field, s style) bool {
 	switch {
@@ -288,6 +288,8 @@ func (g *generator) meaningfulText(d *draft, f *crm.Field) (string, bool) {
 		return "", d.style == fixtureValues
 	case "campaign.status":
 		return "draft", d.style == fixtureValues
+	case "return_order.status": // the fixture's orders have shipped nothing
+		return "cancelled", d.style == fixtureValues
 	case "campaign_member.status":
 		return "sent", d.style == fixtureValues
 	case "web_form.form_fields", "web_form.required_fields":
