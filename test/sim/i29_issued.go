@@ -45,7 +45,7 @@ func (s state) contentChange(d *Decision, old, r *crm.Record) string {
 	for _, f := range s.entity(r).Fields {
 		switch {
 		case old.Value(f.ID).Equal(r.Value(f.ID)),
-			slices.Contains([]string{"paid", "credited", "balance", "payment_status", "opening_paid", "opening_credited"}, f.Name):
+			slices.Contains([]string{"paid", "credited", "balance", "payment_status"}, f.Name):
 		case f.Name == "status" && s.status(r) == "void", f.Name == "account" && merges:
 		default:
 			return "changes the " + f.Name + " of"
