@@ -82,7 +82,7 @@ func setChanges(rd *store.Reader, earlier []crm.Op, patch crm.Op, in crm.Input) 
 }
 
 // stateSeen returns a state of rec in which field f has the value that a reader of version saw. It returns rec if the
-// history does not tell, and nil if the version comes from a node that is ahead of this one.
+// history lacks that state, and nil if the version comes from a node that is ahead of this one.
 func stateSeen(rd *store.Reader, rec *crm.Record, f crm.FieldID, version crm.Version) (*crm.Record, error) {
 	wasSeen := func(r *crm.Record) bool {
 		c := r.Cell(f)

@@ -29,7 +29,7 @@ type connector struct {
 
 	sentRevocations revocationTarget            // the last upstream that received them; owned by connectLoop
 	lastSentOptOut  map[revocationTarget]string // of each interrupted attempt; owned by connectLoop
-	pushedInVain    bool                        // the last session sent edits and made no progress; owned by connectLoop
+	pushStalled     bool                        // the last session sent edits and made no progress; owned by connectLoop
 }
 
 // connectLoop runs one session after another until ctx ends.
@@ -127,9 +127,9 @@ func (c *connector) runSession(ctx context.Context, s *session) error {
 		defer c.relay.openLink(s.addr)()
 	}
 	// A connection that has room for one large edit or record may break each time that both are sent, so they take turns.
-	s.sender.receiveFirst = c.pushedInVain && c.state.currentLink().head > c.state.position().rev
+	s.sender.receiveFirst = c.pushStalled && c.state.currentLink().head > c.state.position().rev
 	err := s.run(ctx)
-	c.pushedInVain = s.sender.highestSentSeq > s.sender.startSeq && !s.progressed()
+	c.pushStalled = s.sender.highestSentSeq > s.sender.startSeq && !s.progressed()
 	switching := errors.Is(err, errSwitchingUpstream)
 	if reason := "lost"; ctx.Err() == nil {
 		if switching {

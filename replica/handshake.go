@@ -148,7 +148,7 @@ func (hs *handshaker) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome)
 		}
 		if renumbered != nil {
 			id.Incarnation = 0      // request a new incarnation for the new sequence numbers
-			if renumbered.trimmed { // the disk is not old, so its series continue
+			if renumbered.trimmed { // the disk was not rolled back, so its number series continue
 				return j.SetIdentity(id)
 			}
 			return errors.Join(j.SetIdentity(id), renameIssuer(j, id, w.Incarnation))

@@ -104,7 +104,7 @@ func recordGap(j *store.JournalTx, first, next crm.Seq) error {
 // skipTrimmed renumbers the edits that follow trimmed ones. The switch of timeline saves copies of the records, from
 // which an admin recovers the trimmed edits.
 func skipTrimmed(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome, at position) (*renumbering, error) {
-	id.NextSeq++ // if a backup with all the old edits is restored later, the unused number tells the gap from a fork
+	id.NextSeq++ // if a backup with all the old edits is restored later, the unused number distinguishes the gap from a fork
 	next := id.NextSeq
 	renumbered, err := renumberFrom(j, id, w, at, w.LastSeq+1)
 	if err != nil {

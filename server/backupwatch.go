@@ -22,7 +22,7 @@ type backupWatch struct {
 	savedRev         atomic.Uint64 // the last change to a record that is stored with the keys
 }
 
-// noteSaved notes a change to a record that is stored with the keys. It must not be called concurrently.
+// noteSaved records a change to a record that is stored with the keys. It must not be called concurrently.
 func (w *backupWatch) noteSaved(rev crm.Rev) { w.savedRev.Store(max(w.savedRev.Load(), uint64(rev))) }
 
 func (w *backupWatch) requiredRev(isLeader bool, now time.Time) crm.Rev {

@@ -161,7 +161,7 @@ func TestRestore_ContinuesAfterAGivenNumber(t *testing.T) {
 				t.Errorf("%s: got %v, want invalid", wrong, err)
 			}
 		}
-		for _, lastNumbers := range [][]string{nil, {"invoice=" + lost}} { // the second takes back the gap of the first
+		for _, lastNumbers := range [][]string{nil, {"invoice=" + lost}} { // the second restore removes the gap that the first left
 			_, err = recovery.Restore(t.Context(), hq.Settings, backup, servertest.Env(), lastNumbers...)
 			must(t, err)
 		}

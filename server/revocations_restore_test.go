@@ -203,7 +203,7 @@ func TestRestore_KeepsOptOuts(t *testing.T) {
 
 		servertest.PassTime(time.Second)
 		call := &app.Call{App: hq.App(), Caller: app.Caller{Actor: app.ClusterActor, Channel: app.System}, Consistency: app.Local}
-		for _, address := range []string{"out@example.org", "stranger@example.org"} {
+		for _, address := range []string{"out@example.org", "unknown@example.org"} {
 			must(s.T, channel.OptOut(s.Context(), call, address, crm.RecordRef{}))
 		}
 		hq.Patch(s, "consent", consent, api.Fields{"withdrawn": time.Now()})
@@ -212,7 +212,7 @@ func TestRestore_KeepsOptOuts(t *testing.T) {
 		hq.Create(s, "suppression", api.Fields{"email": "bounced@example.org", "reason": "bounced"})
 		s.remove("suppression", hq.Create(s, "suppression", api.Fields{"email": "removed@example.org"}))
 		s.lisbon.Sync(s, hq)
-		hash, err := json.Marshal(crm.RetainedOptOutID("stranger@example.org"))
+		hash, err := json.Marshal(crm.RetainedOptOutID("unknown@example.org"))
 		must(s.T, err)
 		if all := strings.Join(s.statements(), ""); strings.Contains(all, "example.org") || strings.Contains(all, string(hash)) {
 			s.Error("a statement, which every branch can read, has an address or its hash")
@@ -220,8 +220,8 @@ func TestRestore_KeepsOptOuts(t *testing.T) {
 
 		s.loseMaster(snapshot)
 		s.awaitSwitch(s.lisbon)
-		hq.Create(s, "contact", api.Fields{"last_name": "stranger", "email": "stranger@example.org", "account": account})
-		hq.WantColumn(s, "contact", "has_opted_out_of_email == true", "last_name", "out", "stranger")
+		hq.Create(s, "contact", api.Fields{"last_name": "unknown", "email": "unknown@example.org", "account": account})
+		hq.WantColumn(s, "contact", "has_opted_out_of_email == true", "last_name", "out", "unknown")
 		hq.WantCount(s, "contact", "consents != null || do_not_call == true", 0)
 		hq.WantColumn(s, "suppression", `reason == "bounced"`, "email", "bounced@example.org")
 		hq.WantCount(s, "suppression", "", 1)

@@ -365,7 +365,7 @@ func TestSiteManager_RemovesAccessAfterTheLeaseExpired(t *testing.T) {
 	})
 }
 
-func TestDeactivatedUser_IsToldWhy(t *testing.T) {
+func TestDeactivatedUser_SeesTheReason(t *testing.T) {
 	inStaffedSite(t, func(s *staffedSite) {
 		s.add("rui", nil)
 		s.offline(func(mia *client.Client) {

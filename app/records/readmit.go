@@ -110,7 +110,7 @@ func (r *Recovery) recordUnknown(ctx context.Context, c *app.Call, n crm.NodeID,
 		if status == "removed" {
 			return nil
 		}
-		return checkSiteIsVacant(rd.Unscoped(), site)
+		return checkSiteHasNoReplica(rd.Unscoped(), site)
 	})
 	if err != nil || req.Ops == nil {
 		return err
@@ -120,8 +120,8 @@ func (r *Recovery) recordUnknown(ctx context.Context, c *app.Call, n crm.NodeID,
 	return err
 }
 
-// checkSiteIsVacant returns an error unless the site exists and has no replica.
-func checkSiteIsVacant(rd *store.Reader, name string) error {
+// checkSiteHasNoReplica returns an error unless the site exists and has no replica.
+func checkSiteHasNoReplica(rd *store.Reader, name string) error {
 	if site, err := crm.SiteByName(rd, name); err != nil {
 		return err
 	} else if site == nil {

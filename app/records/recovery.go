@@ -62,7 +62,7 @@ func (r *Recovery) List(rd *app.Reader, _ app.None) (api.RecoveryList, error) {
 	if err != nil {
 		return api.RecoveryList{}, err
 	}
-	_, unreported, err := r.Pending(rd.Unscoped()) // first, so that an offer which arrives now is in one of the two
+	_, unreported, err := r.Pending(rd.Unscoped()) // read first, so that a branch whose offer arrives now is not missed
 	if err != nil {
 		return api.RecoveryList{}, err
 	}

@@ -35,7 +35,7 @@ type debtor struct {
 }
 
 // Receivables returns what each customer owed at the end of a day. It starts from the stored balances, like an account's
-// overview, and takes back the later payments and credit notes. An invoice that was imported as paid therefore never
+// overview, and reverses the later payments and credit notes. An invoice that was imported as paid therefore never
 // counts as open, and neither does a void one. It fails with crm.CodeForbidden if the caller's role hides a field that
 // it needs.
 func Receivables(rd *app.Reader, q api.ReceivablesQuery) (out api.ReceivablesReport, err error) {

@@ -54,7 +54,7 @@ func (s *Scope) loadCustomer() ([]string, error) {
 }
 
 // mergedAccounts returns the personal accounts that merges of contacts into this one have left without a contact. A merge
-// of the accounts would outlast the undo of a wrong merge, and leave two people with each other's invoices.
+// of the accounts would remain after a wrong merge is undone, and let two people see each other's invoices.
 func mergedAccounts(v crm.View, contact crm.Row) (accounts []crm.RecordID, _ error) {
 	link, marker := contact.Field(field.Account), contact.Field(field.PersonalAccount)
 	if link == nil || marker == nil {
@@ -73,7 +73,7 @@ func mergedAccounts(v crm.View, contact crm.Row) (accounts []crm.RecordID, _ err
 			survivors = append(survivors, source)
 			for _, offset := range []crm.FieldID{crm.MergedCellsOffset, crm.PriorCellsOffset} {
 				id := m.Value(link.ID + offset).Link()
-				if ok, err := isLeftAccount(v, contact, id, m.Value(marker.ID+offset).Str()); err != nil {
+				if ok, err := isOrphanedAccount(v, contact, id, m.Value(marker.ID+offset).Str()); err != nil {
 					return nil, err
 				} else if ok {
 					accounts = append(accounts, id)
@@ -84,8 +84,8 @@ func mergedAccounts(v crm.View, contact crm.Row) (accounts []crm.RecordID, _ err
 	return accounts, nil
 }
 
-// isLeftAccount reports whether an account has the ID personal and no contact.
-func isLeftAccount(v crm.View, contact crm.Row, id crm.RecordID, personal string) (bool, error) {
+// isOrphanedAccount reports whether the account's ID equals personal, and the account has no contact.
+func isOrphanedAccount(v crm.View, contact crm.Row, id crm.RecordID, personal string) (bool, error) {
 	e := v.Schema().Entity("account")
 	if e == nil || id.String() != personal {
 		return false, nil

@@ -57,7 +57,7 @@ func authorsDefault(d *decider, e *crm.Entity, f *crm.Field) (string, error) {
 	return f.Default, nil
 }
 
-// recordFormerDefaults notes each default that the mutation replaces. It runs after checkSchema.
+// recordFormerDefaults stores each default that the mutation replaces. It runs after checkSchema.
 func recordFormerDefaults(d *decider) {
 	for _, r := range d.written {
 		if r.Entity != crm.EntityField || d.m.Intent == crm.IntentLoad {

@@ -85,7 +85,7 @@ func (r *renumbering) addEntity(def crm.Definition) {
 		r.unused--
 	}
 	r.entities[def.Entity], r.unused = crm.EntityID(r.unused), r.unused-1
-	if e == nil { // a branch must not pass an edit off as one of a built-in entity
+	if e == nil { // a branch must not redirect an edit to a built-in entity
 		r.lost = append(r.lost, crm.Definition{Entity: r.entity(def.Entity), Name: def.Name})
 	}
 }

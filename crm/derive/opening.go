@@ -34,7 +34,7 @@ func (e entity) settlementsOf(v childReader, invoice *crm.Record) (out settlemen
 	return out, nil
 }
 
-// anyMadeHere reports whether there is one that another system cannot have counted.
+// anyMadeHere reports whether a payment or credit note was created in Tradepost, so that no opening amount includes it.
 func (s settlements) anyMadeHere() bool {
 	return slices.ContainsFunc(s.payments, func(p crm.Row) bool { return !p.Value(field.Historical).Bool() }) ||
 		slices.ContainsFunc(s.creditNotes, func(c crm.Row) bool { return !c.Value(field.Imported).Bool() })
@@ -152,7 +152,7 @@ func (o opening) with(docs settlements) (payments, credits []crm.Value) {
 			credited, _ = plus(credited, times(total, -1))
 		}
 	}
-	// An entered balance does not say how it was reached, so documents beyond one amount account for the other.
+	// An entered balance does not distinguish paid from credited, so documents that exceed one amount count toward the other.
 	if o.isExceeded(credited) {
 		paid, _ = plus(paid, credited)
 		credited = crm.Value{}

@@ -76,7 +76,7 @@ func (step slaStep) recordFirstResponse(was, r *crm.Record) error {
 	if !isResponse(row) || caseEntity.Entity == nil || row.Link(field.Case).IsZero() {
 		return nil
 	}
-	if before.Text(field.Delivery) == "queued" && row.Text(field.Delivery) != "queued" { // it has counted since it was queued
+	if before.Text(field.Delivery) == "queued" && row.Text(field.Delivery) != "queued" { // it was counted when it was queued
 		return nil
 	}
 	if isUndelivered(before) {

@@ -106,7 +106,7 @@ func (step reopenStep) keepUnanswered(was, now *crm.Record) error {
 // replies summarizes what the company has written to the customer of a case.
 type replies struct {
 	first, last crm.Value // the times of the responses; Null if there is none
-	undelivered crm.Row   // the latest such reply, if any
+	undelivered crm.Row   // the latest reply that was not delivered, if any
 }
 
 func (r *replies) addResponse(at crm.Value) {

@@ -20,7 +20,7 @@ type Item struct {
 	Matches  []Match
 
 	isCustomer bool // the record is, or belongs to, the person rather than their employer
-	isExported bool // in full, although only a user can decide to erase it
+	isExported bool // the export has the whole record, but a user must select it for erasure
 }
 
 func (i *Item) isOwn() bool { return i.Relation == disclosure.Self || i.Relation == disclosure.Related }

@@ -73,7 +73,7 @@ func (s *Scheduler) LacksKeys() bool {
 // KeysOverdue reports whether changed keys cannot be stored, because the target fails or does not respond.
 func (s *Scheduler) KeysOverdue() bool { return s.keysOverdue.Load() && s.LacksKeys() }
 
-// pauseAfter returns how long to wait after an upload of the keys that took so long. Each upload has all revocations,
+// pauseAfter returns how long to wait after an upload of the keys, given its duration. Each upload has all revocations,
 // and a campaign causes thousands, so uploads get about a tenth of the time.
 func pauseAfter(took time.Duration) time.Duration {
 	return min(max(10*took, keysPollInterval), maxKeysPause)

@@ -28,9 +28,9 @@ type loss int
 
 const (
 	lostNothing   loss = iota
-	lostAddresses      // of recipients; the texts are whole
-	lostWords          // which fingerprints may not recognize, so only quotes of what is still stored are safe
-	lostEmail          // or the case
+	lostAddresses      // only the addresses of recipients were removed
+	lostWords          // text was removed; fingerprints may not recognize it, so only quotes of stored text are safe
+	lostEmail          // the whole email or its case was erased
 )
 
 // An erasure is what was erased from the conversation of a message.

@@ -16,9 +16,9 @@ import (
 // erasedParties are the erased people whose addresses a message has. They matter if it cites no erased email, as is usual
 // for a forward, and for email that is fetched again after a restore.
 type erasedParties struct {
-	quoted     []mention.Fingerprints // it forwards or quotes their emails
-	recipients []mention.Fingerprints // it arrived before their erasure
-	isOwn      bool                   // so did it, and one of them is its author or its only recipient
+	quoted     []mention.Fingerprints // people whose emails the message forwards or quotes
+	recipients []mention.Fingerprints // recipients who were erased after the message arrived
+	isOwn      bool                   // its author or its only recipient was erased after it arrived
 }
 
 // erasedPartiesOf returns the erased parties of m. parent is the email that it answers, and may be nil.

@@ -93,7 +93,7 @@ func (p *planner) findConversation(m *incoming, found *match) (*crm.Record, erro
 	return next, err
 }
 
-// findContinuation returns the latest email with which the conversation of m has gone on in a live case after an erasure,
+// findContinuation returns the latest email that continues the conversation of m in a live case after an erasure,
 // or nil. Without it, each answer to an erased email would open a case.
 func (p *planner) findContinuation(m *incoming, found match) (latest *crm.Record, _ error) {
 	if p.box.Kind != api.MailboxSupport {

@@ -59,7 +59,7 @@ type line struct {
 	value      string // follows the label
 
 	isPersons bool  // an attribution says that the person wrote it
-	doubt     Doubt // about that
+	doubt     Doubt // why that attribution is uncertain, if it is
 }
 
 func splitLines(s string) (lines []line) {

@@ -79,7 +79,7 @@ type renderer struct {
 	pre        bool
 	hidden     bool
 
-	raised    bool // a "^" is due before the next text
+	raised    bool // the next text is a superscript
 	struck    bool // the next text is struck
 	inStrike  bool // the line has a "~~" that is not closed yet
 	cells     int  // the cells of this row that were opened since the latest text
@@ -201,7 +201,7 @@ func (r *renderer) text(s string, end int) {
 	}
 }
 
-// separate writes what is due between the latest text and the next.
+// separate writes the pending separators between the latest text and the next.
 func (r *renderer) separate() {
 	switch {
 	case r.line.Len() == 0:

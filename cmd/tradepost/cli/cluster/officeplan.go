@@ -121,7 +121,7 @@ func planOffices(ctx context.Context, c *cli.Env, name, to string, flags officeF
 // headOfficeTimeout limits the wait for a cluster, which a plan does not need.
 const headOfficeTimeout = 5 * time.Second
 
-// keepHeadOffice gives a list that marks no head office that of the cluster, if the user has a token for one.
+// keepHeadOffice uses the cluster's head office if the list marks none and the user has a token for a cluster.
 func keepHeadOffice(ctx context.Context, c *cli.Env, list *officeplan.List) {
 	if list.MarksHeadOffice() {
 		return

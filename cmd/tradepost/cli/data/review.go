@@ -188,10 +188,10 @@ func writeReviewItem(w io.Writer, item api.ReviewItem) {
 		printLine("  missing  %s", item.MissingName)
 	}
 	if item.AlsoBlocked > 0 {
-		printLine("  also     other edits that apply also applies if you replace the missing record: %d", item.AlsoBlocked)
+		printLine("  also     other edits that are saved too if you replace the missing record: %d", item.AlsoBlocked)
 	}
 	if item.Dependents > 0 {
-		printLine("  later    dependent edits that apply also applies: %d", item.Dependents)
+		printLine("  later    dependent edits that are applied with this one: %d", item.Dependents)
 	}
 	switch {
 	case item.Status != "open":

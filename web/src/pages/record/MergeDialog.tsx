@@ -45,7 +45,7 @@ export function MergeDialog({ entity, item, title, onClose }: Props) {
           formatValue(duplicate, f) !== formatValue(item, f),
       )
     : [];
-  // The server has the whole rule. This is the part of it that the two records show.
+  // The server enforces the full rule. This checks only what the two records show.
   const differs = (name: string) => differingFields.some((f) => f.name === name);
   const requesters = [item, duplicate].map((r) => String(r?.requester_email ?? "").toLowerCase());
   const isOtherCustomer =

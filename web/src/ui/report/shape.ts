@@ -302,7 +302,7 @@ export function formatValue(header: Header, value: unknown): string {
   if (header.percent) return formatPercent(value);
   if (header.width && header.name === "days_until_due") return dueLabel(Number(value), header.width);
   if (header.width) return [0, header.width].map((n) => numberFormat({}).format(Number(value) + n)).join(" – <");
-  // A computed amount can have fractions of a cent. A group keeps its digits, which tell it from the next one.
+  // A computed amount can have fractions of a cent. A group keeps its digits, which distinguish it from the next one.
   if (!header.name && header.field.kind === "decimal" && typeof value === "object") {
     const { amount, currency } = value as Money;
     return numberFormat({ style: "currency", currency }).format(amount as Intl.StringNumericLiteral);
