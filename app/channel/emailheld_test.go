@@ -1,6 +1,7 @@
 package channel_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -240,6 +242,46 @@ func TestEmail_AnswerToAnErasedEmailKeepsOnlyItsOwnWords(t *testing.T) {
 	e.WantCount(t, "held_email", `reason == "incomplete"`, 1) // the quote without a signature
 	if cut := e.one("activity", `subject == "Unmarked"`); !strings.Contains(cut.Text("delivery_note"), "may be missing") {
 		t.Errorf("got %s, want a warning of missing answers", cut.Fields)
+	}
+}
+
+func TestEmail_RequiredFieldOfCasesDoesNotStopAnErasure(t *testing.T) {
+	for _, c := range []struct {
+		kind, value, wantReason string
+		wantOpen                int
+	}{
+		{"choice", "hardware", "moves their emails", 1},
+		{"text", "Wheelchair", "moves their emails", 1},
+		{"date", "1980-05-17", "closes it", 0},
+	} {
+		t.Run(c.kind, func(t *testing.T) {
+			e := newEmailTest(t, "")
+			const eva = "eva@acme.test"
+			e.Create(t, "contact", api.Fields{"last_name": "Lima", "email": eva, "account": e.account})
+			e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+			e.deliver(heldBox, "rui@acme.test", "Asthma", "Message-ID: <r1@acme.test>", "Cc: "+eva)
+			e.deliver(heldBox, eva, "Re: Asthma", "Message-ID: <e1@acme.test>", "References: <r1@acme.test>")
+			e.awaitSync(heldBox, 2, 0, 0)
+			define := func(members string) {
+				var spec schemadiff.Spec
+				must(t, json.Unmarshal([]byte(`{"entities": [{"name": "case", "fields": [{"name": "detail", `+members+`}]}]}`), &spec))
+				e.wantCode("")(e.Client.Schema().Apply(t.Context(), spec, false))
+			}
+			define(fmt.Sprintf(`"kind": %q`, c.kind))
+			e.Patch(t, "case", e.one("case", "").ID, api.Fields{"detail": c.value})
+			define(`"required": true`)
+
+			preview, err := e.Client.Privacy().Erase(t.Context(), api.ErasureRequest{Records: []string{"contact:" + e.contact}, Preview: true})
+			if must(t, err); len(preview.Blockers) != 1 || !strings.Contains(preview.Blockers[0].Reason, c.wantReason) {
+				t.Errorf("got the blockers %+v, want one that says %q", preview.Blockers, c.wantReason)
+			}
+			e.eraseContact()
+			e.WantCount(t, "case", `status != "closed"`, c.wantOpen)
+			e.WantColumn(t, "activity", `direction == "in"`, "sender", eva)
+			if c.kind == "text" {
+				e.WantColumn(t, "case", `status != "closed"`, "detail", crm.ErasedText)
+			}
+		})
 	}
 }
 

@@ -100,6 +100,12 @@ func (x *eraser) plan(ctx context.Context) (plan *privacy.Plan, err error) {
 		}
 		return err
 	})
+	if err == nil && x.app.Env().Master {
+		x.DropRefusedContinuations(plan, func(req crm.Request) bool {
+			decision, err := x.app.TrustedNode(app.System).Try(ctx, req)
+			return err != nil && !decision.Outcome.Applied() // the commit reports any other failure
+		})
+	}
 	return plan, err
 }
 

@@ -10,7 +10,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/work"
 )
 
-const sharedCaseReason = "the case is open and other people have written in it; the erasure moves their emails to a new case"
+const (
+	sharedCaseReason = "the case is open and other people have written in it; the erasure moves their emails to a new case"
+	closedCaseReason = "the case is open and other people have written in it; the erasure closes it, because required fields or rules prevent a new case"
+)
 
 // continueCase returns the ops that move what remains of an open case to a new one, whose customer is the first other
 // person who wrote in it. It returns nil if there is no such person, or the step does not erase a case. The ops have no
@@ -69,6 +72,11 @@ func (d *Data) continuationValues(old crm.Row, address crm.Value) (map[crm.Field
 			values[f.ID] = v
 		}
 	}
+	for _, f := range old.Entity.Fields {
+		if f.Required && f.Default == "" && !f.ReadOnly && !f.Unique && f.Series == "" {
+			set(f.Name, d.impersonalValue(old, f))
+		}
+	}
 	set(field.Subject, crm.TextValue(cmp.Or(old.Text(field.Number), crm.ErasedText)))
 	set(field.Priority, old.Value(field.Priority))
 	for _, name := range []string{field.Owner, field.Queue} {
@@ -92,6 +100,33 @@ func (d *Data) continuationValues(old crm.Row, address crm.Value) (map[crm.Field
 	}
 	set(field.RequesterEmail, address)
 	return values, nil
+}
+
+// impersonalValue returns a value for a field of the case that continues old, or Null if any value could identify the person.
+func (d *Data) impersonalValue(old crm.Row, f *crm.Field) crm.Value {
+	switch target := d.view.Schema().Entity(f.Target); {
+	case f.Kind == crm.Text && f.Lookup == "":
+		return crm.TextValue(crm.ErasedText)
+	case f.Kind == crm.Choice, f.Kind == crm.Bool, len(f.Options) > 0, target != nil && target.Home == crm.HomeShared:
+		return old.Value(f.Name)
+	}
+	return crm.Value{}
+}
+
+// DropRefusedContinuations changes a plan to close each shared case whose continuation would be refused, so that the
+// definition of cases cannot stop an erasure. The case's blocker says so.
+func (x Erasure) DropRefusedContinuations(p *Plan, isRefused func(crm.Request) bool) {
+	for i, s := range p.Steps {
+		if s.continuation == nil || !isRefused(x.continuationEdits([]Step{s})[0]) { // the first edit creates the case
+			continue
+		}
+		p.Steps[i].continuation = nil
+		for j, blocker := range p.Blockers {
+			if blocker.Item == s.Item {
+				p.Blockers[j].Reason = closedCaseReason
+			}
+		}
+	}
 }
 
 // continuationEdits returns the edits that continue the shared cases among the steps.

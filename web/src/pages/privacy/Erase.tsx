@@ -20,6 +20,12 @@ const blockerText = (reason = "") =>
       "the case is open and other people have written in it; the erasure moves their emails to a new case",
       i18n.t("the case is open and other people have written in it; the erasure moves their emails to a new case"),
     ],
+    [
+      "the case is open and other people have written in it; the erasure closes it, because required fields or rules prevent a new case",
+      i18n.t(
+        "the case is open and other people have written in it; the erasure closes it, because required fields or rules prevent a new case",
+      ),
+    ],
     ["the order is in progress", i18n.t("the order is in progress")],
     ["the invoice is not paid", i18n.t("the invoice is not paid")],
   ]).get(reason) ?? reason;
