@@ -26,7 +26,7 @@ func (x Erasure) erasedEmailEdits(p *Plan) (out []crm.Request) {
 			emails = append(emails, s.Row)
 		}
 		if s.Outcome == Erased && (isEmail || s.Entity.Name == "case") && !replyPrefix.MatchString(s.Text(field.Subject)) {
-			subjects = append(subjects, s.Text(field.Subject))
+			subjects = append(subjects, fullSubject(s.Row))
 		}
 	}
 	if len(emails) == 0 {
@@ -36,7 +36,7 @@ func (x Erasure) erasedEmailEdits(p *Plan) (out []crm.Request) {
 	var all []mention.Fingerprints
 	for _, email := range emails {
 		var subject string
-		if found := quotes.InSubject(email.Text(field.Subject)); found != nil {
+		if found := quotes.InSubject(fullSubject(email)); found != nil {
 			subject = found[0].Text
 		}
 		all = append(all, mention.NewFingerprints(email.Text(field.MessageID), ids, subject))

@@ -121,6 +121,17 @@ func (tm *testMaster) create(texts ...string) {
 	tm.commit(crm.Request{Actor: tm.actor, Intent: "test", Ops: ops})
 }
 
+// setBody sets the text of an activity, which can have line breaks.
+func (tm *testMaster) setBody(name, body string) {
+	tm.Helper()
+	var op crm.Op
+	tm.read(name, func(_ privacy.Records, e *crm.Entity, r *crm.Record) {
+		cells := []crm.Input{{Field: e.Field("body").ID, Value: crm.TextValue(body)}}
+		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: r.ID, BaseVersion: r.VersionAt(1), Cells: cells}
+	})
+	tm.commit(crm.Request{Actor: "ana", Intent: "test", Ops: []crm.Op{op}})
+}
+
 func (tm *testMaster) view(fn func(privacy.Records)) {
 	tm.Helper()
 	err := tm.db.View(func(tx *store.Tx) error {

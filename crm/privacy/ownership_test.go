@@ -441,3 +441,25 @@ func TestErase_LeavesAColleagueTheCaseInWhichSheReplied(t *testing.T) {
 		})
 	}
 }
+
+func TestErase_RemovesASubjectThatIsTooLongForItsField(t *testing.T) {
+	tm := newCompany(t)
+	long := strings.Repeat("wheezing ", 35) + "attack"
+	tm.create("case/1 subject=Cooler contact=ann")
+	for sender, subject := range map[string]string{"ann": long, "joann": "RE : " + long} {
+		tm.create("activity/" + sender + at + "kind=email direction=in case=1 contact=" + sender + " sender=" + sender +
+			"@acme.example message_id=" + sender + "@1.example subject=" + strings.ReplaceAll(subject[:255], " ", "~"))
+		tm.setBody("activity/"+sender, subject+"\n\nHello")
+	}
+	tm.erase("ann@acme.example")
+	tm.want(map[string]string{"activity/joann.subject": "RE : (erased)", "activity/joann.body": "RE : (erased)\n\nHello"})
+	if got := tm.entitiesContaining("wheez"); got != nil {
+		t.Errorf("her subject remains in %v", got)
+	}
+	tm.view(func(v privacy.Records) {
+		erased, err := privacy.ErasedFrom(v.View, "ann@1.example")
+		if tm.must(err); len(erased) != 1 || erased[0].ReplaceSubject("Re: "+long, "X") != "Re: X" {
+			t.Errorf("got the fingerprints %+v, want them to recognize the subject of a later reply", erased)
+		}
+	})
+}

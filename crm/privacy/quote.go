@@ -3,6 +3,8 @@ package privacy
 import (
 	"regexp"
 	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
@@ -28,7 +30,7 @@ func (s *search) addQuotes() error {
 			continue
 		}
 		if texts = append(texts, i.Text(textFields[i.Entity.Name])); startsConversation(i.Row) {
-			subjects = append(subjects, i.Text(field.Subject))
+			subjects = append(subjects, fullSubject(i.Row))
 		}
 		rows, err := s.conversationOf(i.Row, seen)
 		if err != nil {
@@ -102,6 +104,19 @@ func (s *search) casesOf(rows []crm.Row) (cases []crm.Row, _ error) {
 	return cases, nil
 }
 
+// maxSubjectBytes is the length at which the subject of a received email is cut.
+const maxSubjectBytes = 255
+
+// fullSubject returns the subject of an email or a case. If it was too long for its field, it is the first line of the text.
+func fullSubject(r crm.Row) string {
+	subject := r.Text(field.Subject)
+	line, _, _ := strings.Cut(r.Text(textFields[r.Entity.Name]), "\n")
+	if len(line) > maxSubjectBytes && len(subject) >= maxSubjectBytes-utf8.UTFMax && strings.HasPrefix(line, subject) {
+		return line
+	}
+	return subject
+}
+
 // startsConversation reports whether the person chose the subject of r, one of their own records.
 func startsConversation(r crm.Row) bool {
 	isFirst := trimmedText(r, field.Direction) == "in" && !r.Has(field.References) && !replyPrefix.MatchString(r.Text(field.Subject))
@@ -139,10 +154,15 @@ func (s *search) quotesIn(quotes *mention.Quotes, r crm.Row, inConversation bool
 	}
 	name := textFields[r.Entity.Name]
 	add(name, nil, quotes.InText(r.Text(name), r.Has(field.Delivery))...)
+	subject := r.Text(field.Subject)
+	mayRepeatSubject := inConversation || replyPrefix.MatchString(subject)
+	if full := fullSubject(r); mayRepeatSubject && full != subject {
+		add(name, nil, quotes.InSubject(full)...)
+	}
 	if slices.ContainsFunc(out, Match.Applies) && r.Has(field.HTML) {
 		add(field.HTML, new(crm.Value), mention.Match{}) // it repeats the text, without the marks that show a quote
 	}
-	if subject := r.Text(field.Subject); inConversation || replyPrefix.MatchString(subject) {
+	if mayRepeatSubject {
 		add(field.Subject, nil, quotes.InSubject(subject)...)
 	}
 	return out

@@ -19,7 +19,7 @@ type Fingerprints struct {
 const (
 	maxFingerprints = 100
 	maxNameWords    = 6
-	// maxSubjectWords covers each subject that starts in the first 255 bytes of a text, which is what an email stores.
+	// maxSubjectWords limits the work of a search. It covers a subject of about 1,500 bytes.
 	maxSubjectWords = 256
 )
 

@@ -82,7 +82,9 @@ func (q *Quotes) InText(s string, isOurs bool) (out []Match) {
 // InSubject returns the part of a subject that repeats one of the subjects, if there is one.
 func (q *Quotes) InSubject(s string) []Match {
 	if found, ok := q.findSubject(s); ok {
-		return []Match{matchAt(s, found)}
+		m := matchAt(s, found)
+		m.Text = strings.Clone(s[found.start:found.end]) // its fingerprint needs all of it
+		return []Match{m}
 	}
 	return nil
 }
@@ -94,16 +96,35 @@ func (q *Quotes) findSubject(s string) (found span, ok bool) {
 		if i > 0 && !strings.ContainsAny(s[words[i-1].end:w.start], ":：]") {
 			continue
 		}
-		rest := phrase(s[w.start:]) + " "
 		for _, subject := range q.subjects {
-			if last := i + strings.Count(subject, " "); strings.HasPrefix(rest, subject+" ") && last < len(words) {
-				if end := words[last].end; end-w.start > found.end-found.start {
+			if n := repeatedWords(words[i:], subject); n > 0 {
+				if end := words[i+n-1].end; end-w.start > found.end-found.start {
 					found, ok = span{w.start, end}, true
 				}
 			}
 		}
 	}
 	return found, ok
+}
+
+// minCutSubjectBytes is how much of a long subject is enough to recognize it. A copy can lack the end, because subjects
+// are limited to 255 bytes, including prefixes such as "Re:".
+const minCutSubjectBytes = 100
+
+// repeatedWords returns how many of the first words repeat a subject, which is a phrase, or 0 if they do not.
+func repeatedWords(words []word, subject string) (n int) {
+	rest := subject + " "
+	for ; rest != "" && n < len(words) && strings.HasPrefix(rest, words[n].folded+" "); n++ {
+		rest = rest[len(words[n].folded)+1:]
+	}
+	switch {
+	case rest == "":
+	case len(subject)-len(rest) < minCutSubjectBytes:
+		return 0
+	case n < len(words) && strings.HasPrefix(rest, words[n].folded): // the cut is inside this word
+		n++
+	}
+	return n
 }
 
 func matchAt(s string, at span) Match {
