@@ -17,10 +17,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
+	"github.com/tradepost-crm/tradepost/crm/quoting"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
-	"github.com/tradepost-crm/tradepost/internal/mail/quoting"
 )
 
 // A loss says how much erasures have removed from the emails of a conversation.

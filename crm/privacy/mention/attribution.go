@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm/quoting"
 )
 
 // A header is the kind of a line above a forwarded or quoted email.
@@ -22,13 +24,10 @@ const (
 var headerLabels = func() map[string]header {
 	labels := map[string]header{}
 	for kind, list := range map[header]string{
-		fromHeader: "from,de,expéditeur,von,van,da,od,fra,från,frá,lähettäjä,feladó,de la,kimden,gönderen,από,от,от кого,від," +
-			"nuo,saatja,dari,từ,מאת,من,จาก,差出人,送信者,发件人,寄件者,寄件人,보낸 사람,보낸사람",
-		recipientHeader: "to,cc,bcc,reply-to,à,pour,copie à,répondre à,para,an,kopie,aan,komu,do,til,till,кому,копия,宛先,收件人,抄送",
-		dateHeader: "date,sent,envoyé,envoyé le,enviado,enviado el,enviada,enviada em,fecha,data,datum,dátum,gesendet,verzonden," +
-			"inviato,odoslané,odesláno,wysłano,sendt,dato,skickat,lähetetty,tarih,отправлено,дата,送信日時,日付,发送时间,日期,날짜",
-		subjectHeader: "subject,objet,sujet,asunto,assunto,betreff,onderwerp,oggetto,predmet,předmět,temat,emne,ämne,aihe,tárgy," +
-			"subiect,konu,θέμα,тема,נושא,الموضوع,件名,主题,主旨,제목",
+		fromHeader:      quoting.FromLabels,
+		recipientHeader: quoting.RecipientLabels,
+		dateHeader:      quoting.DateLabels,
+		subjectHeader:   quoting.SubjectLabels,
 	} {
 		for label := range strings.SplitSeq(list, ",") {
 			labels[phrase(label)] = kind

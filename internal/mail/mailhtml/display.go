@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/net/html"
 
-	"github.com/tradepost-crm/tradepost/internal/mail/quoting"
+	"github.com/tradepost-crm/tradepost/crm/quoting"
 )
 
 // Display is an email body that is safe to show. It runs no script, submits nothing, loads nothing, and

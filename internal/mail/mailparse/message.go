@@ -9,8 +9,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/tradepost-crm/tradepost/crm/quoting"
 	"github.com/tradepost-crm/tradepost/internal/mail"
-	"github.com/tradepost-crm/tradepost/internal/mail/quoting"
 )
 
 // Limits on what [Parse] returns.

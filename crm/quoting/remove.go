@@ -98,7 +98,7 @@ func withoutHeaders(lines []string) []string {
 		switch kind := headerKinds[label]; {
 		case kind == "subject":
 			return slices.Concat([]string{value}, lines[i+1:])
-		case kind == "" && label != "cc" && !isBlank(line):
+		case kind == "" && !isBlank(line):
 			return slices.Clone(lines[i:])
 		}
 	}

@@ -19,14 +19,25 @@ var (
 	clock     = regexp.MustCompile(`\d:\d\d|\d{4}`)
 )
 
+// The labels that common mail clients write above a forwarded or quoted email, in lowercase and separated by commas.
+const (
+	FromLabels = "from,de,expéditeur,von,van,da,od,fra,från,frá,lähettäjä,feladó,de la,kimden,gönderen,από,от,от кого,від," +
+		"nuo,saatja,dari,từ,מאת,من,จาก,差出人,送信者,发件人,寄件者,寄件人,보낸 사람,보낸사람"
+	RecipientLabels = "to,cc,bcc,reply-to,à,a,pour,copie à,répondre à,para,an,kopie,aan,komu,do,til,till,кому,копия,宛先,收件人,抄送"
+	DateLabels      = "date,sent,envoyé,envoyé le,enviado,enviado el,enviada,enviada em,fecha,data,datum,dátum,gesendet,verzonden," +
+		"inviato,odoslané,odesláno,wysłano,sendt,dato,skickat,lähetetty,tarih,отправлено,дата,送信日時,日付,发送时间,日期,날짜"
+	SubjectLabels = "subject,objet,sujet,asunto,assunto,betreff,onderwerp,oggetto,predmet,předmět,temat,emne,ämne,aihe,tárgy," +
+		"subiect,konu,θέμα,тема,נושא,الموضوع,件名,主题,主旨,제목"
+)
+
 // headerKinds maps the lowercase labels of a quoted header block to the header that they stand for.
 var headerKinds = func() map[string]string {
 	kinds := map[string]string{}
 	for kind, labels := range map[string]string{
-		"from":    "from,de,od,von,van,da,от",
-		"date":    "date,sent,envoyé,enviado,enviado el,fecha,odoslané,odesláno,dátum,datum,gesendet,verzonden,inviato,отправлено,дата",
-		"to":      "to,à,a,para,komu,an,aan,кому",
-		"subject": "subject,objet,asunto,predmet,předmět,betreff,onderwerp,oggetto,тема",
+		"from":    FromLabels,
+		"date":    DateLabels,
+		"to":      RecipientLabels,
+		"subject": SubjectLabels,
 	} {
 		for label := range strings.SplitSeq(labels, ",") {
 			kinds[label] = kind

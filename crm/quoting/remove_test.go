@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/internal/mail/quoting"
+	"github.com/tradepost-crm/tradepost/crm/quoting"
 )
 
 func TestRemove(t *testing.T) {
@@ -26,6 +26,8 @@ func TestRemove(t *testing.T) {
 		{"Yes\n" + attribution + "Secret\n> Older", "Yes", true},
 		{"Yes\n\n" + attribution + "Secret", "Yes", true},
 		{"Yes\n____\nDe : Bo Roy\nEnvoyé : samedi\nObjet : Secret\n\nSecret", "Yes", true},
+		{"Yes\n\nSujet : Secret\nDate : samedi\nDe : Bo Roy\nPour : Eva\n\nSecret", "Yes", true},
+		{"Yes\n\nFrån: Bo Roy\nSkickat: lördag\nÄmne: Secret\n\nSecret", "Yes", true},
 		{"See\n---------- Forwarded message ----------\nSecret", "See", true},
 	} {
 		got := quoting.Remove(c.text, func(line string) bool { return strings.Contains(line, "Ann Lee") })
