@@ -213,8 +213,7 @@ func TestEmail_AnswerToAnErasedEmailKeepsOnlyItsOwnWords(t *testing.T) {
 	e.deliver(heldBox, eva, "Invoice", "Message-ID: <e2@acme.test>", "Cc: "+rui)
 	e.deliver(heldBox, rui, "Re: Invoice", "Message-ID: <r2@acme.test>", "References: <e2@acme.test>")
 	e.awaitSync(heldBox, 4, 0, 0)
-	shared := e.one("case", `subject == "Asthma"`)
-	continued := shared.Text("number") // the subject of the case that takes Eva's email
+	const continued = "Text" // Eva's words are the subject of the case that takes her email
 	e.eraseContact()
 
 	const quote = "\r\n\r\nLe 2 janv. 2027, Rui Costa <rui@acme.test> a écrit :\r\n> My asthma\r\n"

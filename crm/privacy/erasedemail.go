@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
+	"github.com/tradepost-crm/tradepost/crm/quoting"
 )
 
 // erasedEmailKey hides a Message-ID, which can have the person's address, and is the key of the fingerprints.
@@ -114,4 +115,20 @@ func ErasedAuthor(v crm.View, author mention.Author) (f mention.Fingerprints, at
 		f = f.WithSubject(author.Subject)
 	}
 	return f, at, nil
+}
+
+// Omission replaces erased words in a subject. Replies repeat it, and must not tell customers of an erasure.
+const Omission = "…"
+
+const maxOpening = 80 // bytes
+
+// SubjectFrom returns the first words of a cleaned text outside its quotes and their headers, as a subject. It returns ""
+// if there are none.
+func SubjectFrom(text string) string {
+	text = quoting.Remove(text, func(line string) bool { return strings.Contains(line, crm.ErasedText) }).Own
+	text = strings.Join(strings.Fields(strings.ReplaceAll(text, crm.ErasedText, Omission)), " ")
+	if len(text) > maxOpening {
+		return crm.Truncate(text, maxOpening) + Omission
+	}
+	return text
 }

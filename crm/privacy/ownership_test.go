@@ -463,3 +463,18 @@ func TestErase_RemovesASubjectThatIsTooLongForItsField(t *testing.T) {
 		}
 	})
 }
+
+func TestErase_NamesAContinuedCaseAfterTheColleaguesText(t *testing.T) {
+	tm := newCompany(t)
+	tm.create("case/1 subject=Asthma contact=ann",
+		"activity/other"+at+"kind=email direction=in case=1 sender=joann@acme.example contact=joann subject=Re:~Asthma")
+	tm.setBody("activity/other", "Mine is broken too.\nAsk Ann Torvik\n\nOn 2 Jan 2026, Ann Torvik wrote:\n> My asthma")
+	tm.erase("ann@acme.example")
+	tm.read("activity/other", func(v privacy.Records, e *crm.Entity, r *crm.Record) {
+		next, err := v.Record(catalog.Case, e.Row(r).Link("case"))
+		tm.must(err)
+		if got, want := v.Schema().Row(next).Text("subject"), "Mine is broken too. Ask …"; got != want {
+			t.Errorf("got the subject %q, want %q", got, want)
+		}
+	})
+}

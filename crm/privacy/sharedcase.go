@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 	"github.com/tradepost-crm/tradepost/crm/work"
 )
 
@@ -51,7 +52,7 @@ func (d *Data) continueCase(s Step) ([]crm.Op, error) {
 	case next != nil: // an interrupted erasure has created it
 		return moves, nil
 	}
-	values, err := d.continuationValues(s.Row, counterpart(first))
+	values, err := d.continuationValues(s.Row, first)
 	return slices.Insert(moves, 0, crm.Op{Kind: crm.OpCreate, Entity: s.Entity.ID, Record: id, Cells: inputsOf(values)}), err
 }
 
@@ -63,10 +64,23 @@ func (d *Data) isOthersRequest(r crm.Row) bool {
 	return isWritten && author.Kind() == crm.Email && !isOwn && !r.Value(field.ThirdParty).Bool()
 }
 
-// continuationValues returns the values of the case that continues old for the owner of an address. Its subject is the
-// old number, because the old subject is the erased person's.
-func (d *Data) continuationValues(old crm.Row, address crm.Value) (map[crm.FieldID]crm.Value, error) {
-	values := map[crm.FieldID]crm.Value{}
+// cleanedBody returns the text of an activity without its matches, whether they are certain or not.
+func (d *Data) cleanedBody(r crm.Row) string {
+	var found []mention.Match
+	if item := d.byRef[r.Record.Ref()]; item != nil {
+		for _, m := range item.Matches {
+			if m.Field != nil && m.Field.Name == field.Body && !m.Earlier {
+				found = append(found, m.Match)
+			}
+		}
+	}
+	return mention.Replace(r.Text(field.Body), found, crm.ErasedText)
+}
+
+// continuationValues returns the values of the case that continues old for the author of an email. Its subject comes
+// from the text of that email, because the old subject is the erased person's.
+func (d *Data) continuationValues(old, email crm.Row) (map[crm.FieldID]crm.Value, error) {
+	values, address := map[crm.FieldID]crm.Value{}, counterpart(email)
 	set := func(name string, v crm.Value) {
 		if f := old.Field(name); f != nil && !f.Retired && !v.IsNull() && f.Check(v) == nil {
 			values[f.ID] = v
@@ -77,7 +91,10 @@ func (d *Data) continuationValues(old crm.Row, address crm.Value) (map[crm.Field
 			set(f.Name, d.impersonalValue(old, f))
 		}
 	}
-	set(field.Subject, crm.TextValue(cmp.Or(old.Text(field.Number), crm.ErasedText)))
+	set(field.Subject, crm.TextValue(cmp.Or(old.Text(field.Number), crm.ErasedText))) // if the text gives no valid subject
+	if subject := SubjectFrom(d.cleanedBody(email)); subject != "" {
+		set(field.Subject, crm.TextValue(subject))
+	}
 	set(field.Priority, old.Value(field.Priority))
 	for _, name := range []string{field.Owner, field.Queue} {
 		assignee, err := d.view.load(d.view.link(old, name))

@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -266,7 +267,7 @@ func addReply(out *api.EmailDraft, rd *store.Reader, r *crm.Record, all bool, ac
 }
 
 func replySubject(subject string) string {
-	subject = strings.ReplaceAll(subject, crm.ErasedText, omission)
+	subject = strings.ReplaceAll(subject, crm.ErasedText, privacy.Omission)
 	if strings.HasPrefix(strings.ToLower(subject), "re:") {
 		return subject
 	}

@@ -191,7 +191,7 @@ func (e erasure) dropQuote(m *incoming, text string, isCut bool) {
 		case !isCopy:
 			reduced.Attachments = append(reduced.Attachments, f)
 		case !isCertain:
-			m.lostFiles = append(m.lostFiles, cmp.Or(e.maskSubject(f.Name), omission))
+			m.lostFiles = append(m.lostFiles, cmp.Or(e.maskSubject(f.Name), privacy.Omission))
 		}
 	}
 	isStub := len(mailhtml.ToText(m.HTML)) > 2*len(m.Text) // the HTML says more than the text
@@ -224,7 +224,7 @@ func (e erasure) maskIn(m *incoming, box *mailbox) {
 		reduced.ReplyTo = netmail.Address{}
 	}
 	if reduced.Subject = e.maskSubject(m.Subject); reduced.Subject == "" && box.Visibility == api.VisibilityFull {
-		reduced.Subject = openingOf(reduced.Text)
+		reduced.Subject = privacy.SubjectFrom(reduced.Text)
 	}
 	m.Message = &reduced
 }
@@ -257,33 +257,18 @@ func (e erasure) mask(text, placeholder string) string {
 	return text
 }
 
-// omission replaces erased words in a subject. Replies repeat it, and must not tell customers of an erasure.
-const omission = "…"
-
 // subjectTag matches what mail programs add to a subject, such as "Re:" and "[CS-1]".
 var subjectTag = regexp.MustCompile(`\[[^\]]*\]|^(\pL{1,4}[ \x{a0}]?: *)+`)
 
 // maskSubject returns "" if the subject has nothing but erased words.
 func (e erasure) maskSubject(subject string) string {
 	for _, person := range e.people {
-		subject = person.ReplaceSubject(subject, omission)
+		subject = person.ReplaceSubject(subject, privacy.Omission)
 	}
-	subject = e.mask(subject, omission)
+	subject = e.mask(subject, privacy.Omission)
 	isWord := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 	if !strings.ContainsFunc(subjectTag.ReplaceAllString(subject, ""), isWord) {
 		return ""
 	}
 	return subject
-}
-
-const maxOpening = 80 // bytes
-
-// openingOf returns the first words of a text outside its quotes and their headers, as a subject.
-func openingOf(text string) string {
-	text = quoting.Remove(text, func(line string) bool { return strings.Contains(line, crm.ErasedText) }).Own
-	text = strings.Join(strings.Fields(strings.ReplaceAll(text, crm.ErasedText, omission)), " ")
-	if len(text) > maxOpening {
-		return channel.Clip(text, maxOpening) + omission
-	}
-	return text
 }
