@@ -59,7 +59,11 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.E
 			*list = append(*list, exported)
 		}
 	}
-	isWhole := (i.isOwn() || i.isCustomer || i.isExported) && !e.System
+	isForOthers := d.isSentToThirdParty(i)
+	isWhole := (i.isOwn() || i.isCustomer || i.isExported) && !e.System && !isForOthers
+	if f := e.Field(field.Recipients); f != nil && isForOthers {
+		add(f, i.Text(field.Recipients), false)
+	}
 	for _, m := range i.Matches {
 		if (m.Applies() || m.Reason == disclosure.Unbounded) && !e.System && !isWhole && e.FieldByID(m.cell) != nil {
 			add(m.Field, m.Sentence(), m.Earlier)
@@ -90,6 +94,17 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.E
 		}
 	}
 	return out, err
+}
+
+// isSentToThirdParty reports whether an item is an email that staff sent to someone such as a supplier, and not to the
+// person, or is a file of such an email. Like the answer, it is the person's data only where it mentions them.
+func (d *Data) isSentToThirdParty(i *Item) bool {
+	if email := d.byRef[d.view.attachedTo(i.Row)]; email != nil && i.Entity.Name == "file" {
+		i = email
+	}
+	isRecipient := func(m Match) bool { return m.Field != nil && slices.Contains(addressLists, m.Field.Name) }
+	isSent := i.Entity.Name == "activity" && i.Text(field.Direction) == "out"
+	return isSent && i.Value(field.ThirdParty).Bool() && !slices.ContainsFunc(i.Matches, isRecipient)
 }
 
 // printedDetails returns what an issued document copied from the person's records, as far as the schema has those fields.

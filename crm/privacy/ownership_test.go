@@ -478,3 +478,17 @@ func TestErase_NamesAContinuedCaseAfterTheColleaguesText(t *testing.T) {
 		}
 	})
 }
+
+func TestExport_HasOnlyHerMentionsInEmailToAThirdParty(t *testing.T) {
+	tm := newCompany(t)
+	const sent = at + "kind=email direction=out case=1 third_party=true recipients=rma@maker.example "
+	tm.create("case/1 subject=Cooler contact=ann", "activity/note"+at+"case=1 subject=Impatient",
+		"activity/maker"+sent+"body=Margin~is~low.~Ann~Torvik~needs~it.", "activity/copy"+sent+"blind_copies=ann@acme.example body=Hurry",
+		"file/prices entity=activity name=Prices size=1 record="+idOf("activity/maker").String())
+	tm.wantExported("ann@acme.example", "Impatient", "Ann Torvik needs it", "Hurry")
+	if got := tm.export("ann@acme.example"); strings.Contains(got, "Margin") || strings.Contains(got, "Prices") {
+		t.Errorf("the export has what was meant for the supplier: %s", got)
+	}
+	tm.erase("ann@acme.example")
+	tm.want(map[string]string{"activity/maker.body": ""})
+}
