@@ -15,7 +15,7 @@ var (
 		`mensaje original|pôvodná správa|původní zpráva|ursprüngliche nachricht|messaggio originale|исходное сообщение)\s*-{2,}$`)
 	forwarded = regexp.MustCompile(`(?i)^(-{2,}\s*|begin )(forwarded message|message transféré|mensaje reenviado|preposlaná správa|weitergeleitete nachricht)`)
 	wrote     = regexp.MustCompile(`(?i)wrote|writes|écrit|escribió|escreveu|napísal|napsal|napisał|schrieb|schreef|scritto|skrev|написал`)
-	opening   = regexp.MustCompile(`^((On|Le|El|Em|Am|Op|Il|Dňa|Dne) .*\d{4}|\d{1,4}[./-]\d\d?[./-]\d)`)
+	opening   = regexp.MustCompile(`^((On|Le|El|Em|Am|Op|Il|Dňa|Dne) .*\d{4}|\d{1,4}[./-]\d\d?[./-]\d|\pL\pL \d\d?\. \d\d?\. \d{4} [ov] \d)`)
 	clock     = regexp.MustCompile(`\d:\d\d|\d{4}`)
 )
 

@@ -32,12 +32,13 @@ func Remove(text string, namesAuthor func(string) bool) (r Removal) {
 		switch {
 		case isBlank(lines[i]):
 		case isMarked(lines[i]):
-			if i == attributed {
-				attributed++
+			if i == attributed || isMarkedAttribution(lines[i]) {
+				attributed = i + 1
 			} else {
 				r.Cut = true
 			}
 			r.Quoted, lines[i] = append(r.Quoted, lines[i]), ""
+		case matches(forwarded, lines[i]) && introducesMarked(lines, i): // the marks show where it ends
 		case matches(forwarded, lines[i]) || matches(separator, lines[i]):
 			cutAt(i, i+1)
 		case startsHeaders(lines[i:]):
@@ -50,13 +51,9 @@ func Remove(text string, namesAuthor func(string) bool) (r Removal) {
 			attribution := strings.Join(lines[first:i+1], " ")
 			isSigned := matches(wrote, attribution) &&
 				(namesAuthor(attribution) || strings.Contains(attribution, "@") && matches(clock, attribution))
-			next := i + 1
-			for next < len(lines) && isBlank(lines[next]) {
-				next++
-			}
-			if next < len(lines) && isMarked(lines[next]) && (isSigned || matches(opening, lines[first])) {
+			if introducesMarked(lines, i) && (isSigned || matches(opening, lines[first])) {
 				clear(lines[first : i+1])
-				attributed = next
+				attributed = following(lines, i)
 			} else if isSigned {
 				cutAt(first, i+1)
 			}
@@ -90,6 +87,25 @@ func cutHeader(line string) (label, value string) {
 }
 
 func isMarked(line string) bool { return isQuoted(strings.TrimLeft(line, " \t")) }
+
+// isMarkedAttribution reports whether a ">" line is an attribution. Apple Mail puts it inside the quote.
+func isMarkedAttribution(line string) bool {
+	text := strings.TrimSpace(strings.TrimLeft(line, "> \t"))
+	return strings.HasSuffix(text, ":") && matches(opening, text) && matches(wrote, text)
+}
+
+// introducesMarked reports whether line i ends with a colon, and a ">" line follows it.
+func introducesMarked(lines []string, i int) bool {
+	next := following(lines, i)
+	return strings.HasSuffix(strings.TrimSpace(lines[i]), ":") && next < len(lines) && isMarked(lines[next])
+}
+
+// following returns the index of the first line after i that is not blank, or len(lines).
+func following(lines []string, i int) int {
+	for i++; i < len(lines) && isBlank(lines[i]); i++ {
+	}
+	return i
+}
 
 // withoutHeaders returns a copy of lines in which the header block at the start is reduced to its subject.
 func withoutHeaders(lines []string) []string {

@@ -28,6 +28,9 @@ func TestRemove(t *testing.T) {
 		{"Yes\n____\nDe : Bo Roy\nEnvoyé : samedi\nObjet : Secret\n\nSecret", "Yes", true},
 		{"Yes\n\nSujet : Secret\nDate : samedi\nDe : Bo Roy\nPour : Eva\n\nSecret", "Yes", true},
 		{"Yes\n\nFrån: Bo Roy\nSkickat: lördag\nÄmne: Secret\n\nSecret", "Yes", true},
+		{"Yes\n\n> " + attribution + "> \n> Secret", "Yes", false},
+		{"See\n\nBegin forwarded message:\n\n> From: Bo Roy\n>\n> Secret\n\nMine", "See\n\nBegin forwarded message:\n\nMine", true},
+		{"Yes\n\nso 2. 1. 2027 o 12:30 Bo Roy <bo@acme.test>\nnapísal(a):\n\n> Secret", "Yes", false},
 		{"See\n---------- Forwarded message ----------\nSecret", "See", true},
 	} {
 		got := quoting.Remove(c.text, func(line string) bool { return strings.Contains(line, "Ann Lee") })

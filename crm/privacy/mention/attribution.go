@@ -193,7 +193,7 @@ func (m *Matcher) markAttributed(lines []line, isOurs bool) (subjects []string) 
 			}
 		}
 		body := lines[a.body:max(a.body, end)]
-		isMarked := depth > lines[a.first].depth || a.hasHeaders && depth > 0 && (a.first == 0 || lines[a.first-1].depth < depth)
+		isMarked := depth > lines[a.first].depth || depth > 0 && (a.first == 0 || lines[a.first-1].depth < depth)
 		certain := len(body)
 		if !isMarked && (!isOurs || !a.hasHeaders || strings.Contains(a.author, " ")) {
 			certain = m.certainLines(body)

@@ -16,6 +16,7 @@ func TestQuotes_FindAnAttributedEmailWithoutItsOriginal(t *testing.T) {
 		"See\n\n---- Message transféré ----\nSujet : dos\nDate : 2 janv.\nDe : Ann Lee\nPour : Bo\n\nMy back": {":My back"},
 		"Begin forwarded message:\n\n> From: Ann Lee\n> Subject: Back\n>\n> Hi\n>\n> My back\n\nMine":         {":Hi\n>\n> My back"},
 		"On 2 Jan 2027, Ann Lee <\nann@x.test> wrote:\n> One\nMine\n> Two\n>> Ours":                           {":One", ":Two"},
+		"See\n\n> On 2 Jan 2027, Ann Lee wrote:\n>\n> Hi\n>\n> My back\n\nMine":                               {":Hi\n>\n> My back"},
 		"差出人: Ann Lee\n件名: Back\n\nMy back":                                                                   {":My back"},
 		outlook + "Hi\n\nMy back\nAnn\n\nMine":                                                                {":Hi\n\nMy back\nAnn", "unbounded:Mine"},
 		outlook + "My back\n\nMine":                                                                           {"unbounded:My back\n\nMine"},
