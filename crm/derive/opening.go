@@ -114,7 +114,11 @@ func (e entity) enteredOpening(invoice *crm.Record) opening {
 // Once a payment or credit note has been made here they change only by a correction, because a later balance may or may
 // not include it.
 func (e entity) updateOpening(d *decide.Draft, was, invoice *crm.Record, docs settlements) (o opening, err error) {
-	if o = e.storedOpening(invoice); docs.anyMadeHere() || e.correctsOpening(was, invoice) {
+	if o = e.storedOpening(invoice); e.correctsOpening(was, invoice) {
+		return o, nil
+	}
+	if docs.anyMadeHere() {
+		e.reportLateOpening(d, was, invoice)
 		return o, nil
 	}
 	before, now := e.enteredOpening(was), e.enteredOpening(invoice)
@@ -134,6 +138,29 @@ func (e entity) updateOpening(d *decide.Draft, was, invoice *crm.Record, docs se
 	}
 	o.date = e.storedOpening(invoice).date
 	return o, nil
+}
+
+// reportLateOpening creates a review item for each opening amount that follows from a balance field which was entered
+// before its author's node received the invoice's latest payment or credit note. A node that has them refuses the edit.
+func (e entity) reportLateOpening(d *decide.Draft, was, invoice *crm.Record) {
+	i := slices.IndexFunc(balanceFields, func(name string) bool { return e.hasEnteredValue(invoice, name) })
+	isUnseen := func(name string) bool {
+		c := e.Row(was).Cell(name)
+		return c != nil && c.Stamp.Derived() && !d.Saw(c.Stamp)
+	}
+	if i < 0 || !slices.ContainsFunc(balanceFields, isUnseen) {
+		return
+	}
+	entered, stamp := e.enteredOpening(invoice), e.Row(invoice).Cell(balanceFields[i]).Stamp
+	for j, amount := range []crm.Value{entered.paid, entered.credited} {
+		f, stored := e.compatibleField(openingFields[j]), e.value(invoice, openingFields[j])
+		if f == nil || amount.IsNull() || isSameValue(amount, stored) || amount.Int() == 0 && stored.IsNull() {
+			continue
+		}
+		const message = "an amount was entered as already settled while another site recorded a payment or credit note; " +
+			"use it only if it does not include that payment or credit note"
+		d.ReportUnapplied(invoice, f, crm.Cell{Field: f.ID, Value: amount, Stamp: stamp}, message)
+	}
 }
 
 // with returns the amounts of the documents, and the parts of the opening amounts that they do not account for.

@@ -3,6 +3,8 @@ package derive_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // The fixture's clock is on 1970-01-01.
@@ -51,6 +53,32 @@ func TestOpening_CountsOnce(t *testing.T) {
 				fx.mustAccept(fx.do(op))
 			}
 			fx.want("invoice/i", strings.Fields(c.want)...)
+		})
+	}
+}
+
+func TestOpening_EnteredOfflineAfterAPaymentIsReviewed(t *testing.T) {
+	for _, c := range []struct {
+		opening, entered, balance string
+		want                      crm.OutcomeKind
+	}{
+		{"", "paid=60_EUR", "60.00_EUR", crm.Merged},
+		{"", "balance=30_EUR", "60.00_EUR", crm.Merged},
+		{"", "payment_status=settled", "60.00_EUR", crm.Merged},
+		{"", "balance=100_EUR", "60.00_EUR", crm.Accepted},
+		{"paid=10_EUR", "paid=50_EUR", "50.00_EUR", crm.Merged},
+		{"paid=10_EUR", "paid=10_EUR", "50.00_EUR", crm.Accepted},
+	} {
+		t.Run(c.opening+" then "+c.entered, func(t *testing.T) {
+			fx := newFixture(t)
+			fx.mustAccept(fx.do("create invoice/i account=acme invoice_date=1969-01-05 status=issued total=100_EUR " + c.opening))
+			seen := fx.headRev()
+			fx.mustAccept(fx.do("create payment/p invoice=i payment_date=1969-12-31 amount=40_EUR"))
+			fx.site, fx.versioned = "lisbon", true
+			if out := fx.doAs(2, seen, "edit invoice/i "+c.entered); out.Kind != c.want {
+				t.Errorf("got %v %s, want %v", out.Kind, out.Message, c.want)
+			}
+			fx.want("invoice/i", "balance="+c.balance)
 		})
 	}
 }
