@@ -17,13 +17,16 @@ import { inGroup } from "../../ui/stages";
 import { HeldDocuments } from "./HeldDocuments";
 import {
   actionLabel,
+  describeMissingLink,
   describeReview,
   describeViolation,
   entityLabel,
   holdsWork,
   kindLabel,
+  missingId,
   missingLink,
   rejectedField,
+  replacementHint,
   rowsToCorrect,
   withoutIds,
 } from "./labels";
@@ -41,6 +44,8 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
   const userName = useUserName();
   useTerritories(); // for siteLabel
   const link = missingLink(item, useSchema().data?.entities);
+  const linkError = useItem(link?.target ?? "", (link?.target && missingId(item.message)) || "").error;
+  const linkHint = linkError instanceof Problem && linkError.code === "not_found" ? replacementHint() : "";
   const invalidField =
     (item.kind === "rejected" || item.code === "invalid" || item.code === "rule") && entity && !item.work
       ? (link ?? rejectedField(item, entity))
@@ -119,7 +124,7 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
             field={inGroup(invalidField, { ...record, ...submittedFields })}
             value={value}
             onChange={setTyped}
-            error={typed === undefined ? "" : validateInput(invalidField, typed)}
+            error={typed === undefined ? linkHint : validateInput(invalidField, typed)}
           />
         )}
         {item.kind === "parked" && (item.rule || item.work) && item.ops?.some(({ op }) => op === "patch") && (
@@ -145,7 +150,13 @@ export function ReviewCard({ item }: { item: ReviewItem }) {
         {(!item.actions?.length || (item.work && !actions.includes("apply"))) && (
           <Text size="sm">{i18n.t("Ask a manager or an administrator to resolve this item.")}</Text>
         )}
-        <ErrorAlert error={error instanceof Problem ? describeError(error, entity) : error} />
+        <ErrorAlert
+          error={
+            error instanceof Problem
+              ? (describeMissingLink(item, link, error.detail) ?? describeError(error, entity))
+              : error
+          }
+        />
         {choices.length > 0 && (
           <Group gap="xs">
             {choices.map((choice) => (

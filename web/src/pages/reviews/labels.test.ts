@@ -2,8 +2,8 @@ import { readFileSync } from "node:fs";
 import { i18n } from "@lingui/core";
 import { beforeAll, expect, test } from "vitest";
 import type { ReviewItem } from "../../api/reviews";
-import type { Entity } from "../../api/types";
-import { actionLabel, describeReview, missingLink } from "./labels";
+import type { Entity, Field } from "../../api/types";
+import { actionLabel, describeMissingLink, describeReview, missingLink } from "./labels";
 
 const account = { name: "account", fields: [{ name: "phone", label: "Phone" }] } as unknown as Entity;
 const conflict: ReviewItem = {
@@ -83,4 +83,12 @@ test("a missing link is found in a line of the rejected document", () => {
   const ops = [{ op: "fill", entity: "invoice_line", record: "l", fields: { invoice: "i", product: "p" } }];
   const item = { ...conflict, code: "not_found", message: "product: no record p", ops } as unknown as ReviewItem;
   expect(missingLink(item, [line])).toBe(product);
+});
+
+test("saving again without a replacement names the field with the missing link", () => {
+  const owner = { name: "owner", label: "Owner", kind: "link" } as Field;
+  const item: ReviewItem = { ...conflict, code: "not_found", message: "user: no record 01a2-d6f3" };
+  expect(describeMissingLink(item, owner, "no record 01a2-d6f3")).toMatch(/^Owner: .* Choose a replacement/);
+  expect(describeMissingLink(item, owner, "no record 01a2-ffff")).toBeUndefined();
+  expect(describeMissingLink(item, undefined, "no record 01a2-d6f3")).toBeUndefined();
 });

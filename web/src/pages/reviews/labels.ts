@@ -4,6 +4,7 @@ import { queryClient } from "../../api/hooks";
 import { type AgendaItem, headOffice, type Op, type ReviewAction, type ReviewItem } from "../../api/reviews";
 import type { Entity, Field } from "../../api/types";
 import { formatDate, formatDateTime } from "../../ui/format";
+import { colon } from "../../ui/labels";
 import { slug } from "../territories/slug";
 
 // isMerged tells duplicates that were merged automatically from those whose merge is only suggested.
@@ -190,6 +191,16 @@ export function missingLink(item: ReviewItem, entities: Entity[] = []): Field | 
     ?.flatMap((op) => entities.find((e) => e.name === op.entity)?.fields.filter((f) => isMissing(op.fields?.[f.name])))
     .find((f) => f?.kind === "link");
 }
+
+// missingId returns the ID of the record that a not_found message names.
+export const missingId = (message: string) => /no record ([\w-]+)/.exec(message)?.[1];
+
+export const replacementHint = () =>
+  i18n.t("The original value was not found. Choose a replacement. If it is not listed, it must be added again first.");
+
+// describeMissingLink names the field to correct, if saving the item again has failed for the same missing record.
+export const describeMissingLink = (item: ReviewItem, link: Field | undefined, refusal: string) =>
+  link && missingId(refusal) === missingId(item.message) ? link.label + colon() + replacementHint() : undefined;
 
 function describeRejection(item: ReviewItem, entity: Entity, actor: string): string {
   const field = rejectedField(item, entity);
