@@ -37,6 +37,15 @@ test("an admin adds a pipeline, renames a stage, and removes one that has a deal
 
   await page.reload();
   await editor.getByLabel("Name of stage 1").fill("Measured");
+  await editor.getByRole("button", { name: "Add stage" }).click();
+  await page.keyboard.type("Spare");
+  await save();
+
+  // An empty stage also gets a successor, for the deals of offline branches.
+  await page.reload();
+  await editor.getByRole("button", { name: "Remove Spare" }).click();
+  await editor.getByText("an offline branch may still use it").waitFor();
+  await editor.getByLabel("Move the opportunities in Spare to").selectOption("Measured");
   await save();
 
   await page.goto("/app/opportunity?board=stage");

@@ -90,7 +90,8 @@ interface RemovalProps {
   onTarget: (id: string | null) => void;
 }
 
-// Removal shows what uses a stage or pipeline, and asks where to move its opportunities.
+// Removal shows what uses a stage or pipeline, and asks where to move its opportunities. It also asks for an empty
+// stage, which an offline branch may have used.
 function Removal({ item, candidates, target, onTarget }: RemovalProps) {
   const name = settingName(item.name);
   const used = useQuery({
@@ -101,12 +102,15 @@ function Removal({ item, candidates, target, onTarget }: RemovalProps) {
   return (
     <>
       <RecordDependents entity={String(item.entity)} record={item.id} name={name} />
-      {used.data && (
+      {(used.data || item.entity === "stage") && (
         <NativeSelect
           mt="xs"
           maw={400}
           required
           label={i18n.t("Move the opportunities in {name} to", { name })}
+          description={
+            used.data === false && i18n.t("The stage is empty here, but an offline branch may still use it.")
+          }
           data={[{ value: "", label: "" }, ...candidates.map((c) => ({ value: c.id, label: settingName(c.name) }))]}
           value={target ?? ""}
           onChange={(e) => onTarget(e.currentTarget.value)}

@@ -78,7 +78,7 @@ export const hasDeals = async (item: Item) =>
 
 // moveAndDelete deletes a stage or pipeline, after moving its opportunities to the one with the ID target.
 export async function moveAndDelete(item: Item, target?: string | null) {
-  if (target) {
+  if (target && (await hasDeals(item))) {
     const name = i18n.t("Delete {name}", { name: String(item.name) });
     const deals = { entity: "opportunity", filter: dealsIn(item) };
     const result = await massUpdate(deals, name, { [String(item.entity)]: target }, () => {});
