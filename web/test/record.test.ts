@@ -90,8 +90,13 @@ test("a draft survives an expired session, an unreachable node and deletion of t
   });
   await save();
   await page.getByLabel(/^password/i).fill(password);
+  // The tab holds this lock for as long as it requests the change stream.
+  const isListening = () =>
+    page.evaluate(async () => (await navigator.locks.query()).held?.some((lock) => lock.name === "tradepost.changes"));
+  await expect.poll(isListening).toBe(false);
   await page.keyboard.press("Enter");
   await expect.poll(storedLegalName).toBe("Ferry One");
+  await expect.poll(isListening).toBe(true);
 
   await editLegalName("Ferry Two");
   await page.context().setOffline(true);

@@ -7,7 +7,7 @@ import { Suspense, useEffect, useState } from "react";
 import { useBookmarks } from "../api/bookmarks";
 import { Problem } from "../api/client";
 import { useSession } from "../api/currentUser";
-import { hasMoved, schemaQuery, useDifferingServerTime, useStatus } from "../api/hooks";
+import { hasMoved, queryClient, schemaQuery, useDifferingServerTime, useStatus } from "../api/hooks";
 import { startLiveUpdates } from "../api/live";
 import { useReauthPrompt } from "../api/reauth";
 import { useUserName } from "../api/records";
@@ -76,10 +76,14 @@ function StatusWarnings() {
   return <Suspense>{status && (hasProblems || differingTime) && <Problems status={status} />}</Suspense>;
 }
 
-// useLiveUpdates keeps displayed data up to date, until the organization moves.
-function useLiveUpdates() {
+// useLiveUpdates keeps displayed data up to date, until the organization moves. It pauses while the session has ended,
+// and then refetches everything, because changes were missed.
+function useLiveUpdates(sessionEnded: boolean) {
   const moved = hasMoved(useStatus().error);
-  useEffect(() => (moved ? undefined : startLiveUpdates()), [moved]);
+  useEffect(() => {
+    if (sessionEnded) return () => void queryClient.invalidateQueries({}, { cancelRefetch: false });
+    return moved ? undefined : startLiveUpdates();
+  }, [moved, sessionEnded]);
 }
 
 // Shell is the layout around every page.
@@ -101,7 +105,7 @@ export function Shell() {
   useViews();
   const openPalette = () => setPaletteOpenCount(paletteOpenCount + 1);
   useEffect(preloadDialogs, []);
-  useLiveUpdates();
+  useLiveUpdates(reauthPrompt?.reason === "ended");
   useEffect(blockOversizedPastes, []);
   useEffect(() => {
     if (session?.pending_mfa) window.location.assign("/signin/account");
