@@ -301,7 +301,7 @@ var Catalog = []Group{
 		{"second_copy_same_disk", 0, 0, "A replica's `backup.target` is on the same file system as its data.",
 			"Connect and mount the second disk."},
 		{"second_copy_other", 0, 0, "A replica's `backup.target` also holds a copy that the replica does not maintain.",
-			"Import that folder with `tradepost backup import`, and delete it after the next backup."},
+			"Import that folder with `tradepost backup import` if you have not done so, and then move it to another disk."},
 		{"node_unknown", 403, ExitDenied, "The masters do not recognize a replica, usually because it joined after a restored backup.",
 			"Keep its data directory, and approve it with `tradepost node approve NUMBER` at a master."},
 		{"second_copy_imported", 0, 0, "An administrator imported edits of a node that had been removed.",

@@ -84,3 +84,11 @@ func TestFormatLastBackup_OverdueAfter36Hours(t *testing.T) {
 		}
 	}
 }
+
+func TestWriteRecoveryList_SaysWhatNoBranchReturns(t *testing.T) {
+	var waiting, empty strings.Builder
+	writeRecoveryList(&waiting, api.RecoveryList{Unreported: []string{"lisbon"}})
+	checkLines(t, &waiting, "If a branch's computer has failed, import its second copy, and then remove its node.")
+	writeRecoveryList(&empty, api.RecoveryList{})
+	checkLines(t, &empty, "Repeat head office's changes since the backup that no branch returned, such as prices, settings and reviews.")
+}

@@ -61,8 +61,10 @@ func writeRecoveryList(w io.Writer, list api.RecoveryList) {
 	case len(list.Unreported) > 0:
 		fmt.Fprintf(w, "The list is incomplete. These branches have not reported yet: %s. "+
 			"A branch reports about a minute after it has synced.\n", cli.Sanitize(strings.Join(list.Unreported, ", ")))
+		fmt.Fprintln(w, "If a branch's computer has failed, import its second copy, and then remove its node.")
 	case len(list.Items)+len(list.Unknown)+len(list.Displaced) == 0:
 		fmt.Fprintln(w, "No branch offers lost data. A branch that joined after the backup is shown once it tries to connect.")
+		fmt.Fprintln(w, "Repeat head office's changes since the backup that no branch returned, such as prices, settings and reviews.")
 	}
 	if len(list.Items) == 0 {
 		return

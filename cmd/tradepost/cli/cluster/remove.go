@@ -91,7 +91,7 @@ func confirmRemoval(c *cli.Env, n api.Node, how api.NodeRemoval) error {
 		c.Note("%s", replicaRemovalEffects)
 		if !how.NeedsDrain() && !n.Drain.Done() {
 			c.Note("Warning: %s may have edits and files that the masters lack. Keep its disk and its second copy. "+
-				"You can recover them with `tradepost backup import`; do that before you remove the site.", n.Site)
+				"Unless you have already imported that copy, run `tradepost backup import` before you remove the site.", n.Site)
 			action += ", without its unsent edits"
 		}
 	}
