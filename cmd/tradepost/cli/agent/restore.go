@@ -37,6 +37,9 @@ The masters lose everything committed after the backup was taken. Replicas detec
 automatically: they keep serving, fetch the differences, and resend their own edits that
 the backup lacks. Edits made directly on the masters since then are lost, except for the
 data that "tradepost operator recovery" recovers from the replicas.
+
+Invoice and other document numbers skip ahead by thousands, because lost documents may
+have used some. If a series must have no gaps, pass --last-number.
 See docs/operations/backup.md for the procedure.`
 
 // restoreFlags are the flags of backup restore.
