@@ -5,7 +5,7 @@ import { formatAddress } from "./address";
 import { translateErased } from "./erased";
 import { formatDate, formatDateTime, numberFormat } from "./format";
 import { Logo } from "./Logo";
-import { labelOfName } from "./labels";
+import { labelOfName, settingName } from "./labels";
 import { AnchorLink } from "./links";
 import { Phone } from "./Phone";
 import { telURI } from "./telURI";
@@ -127,7 +127,7 @@ export function formatDecimal(number: string, scale = 0): string {
   return numberFormat(digits).format(number as Intl.StringNumericLiteral);
 }
 
-// A case's origin has no options, but the server writes "email" in it.
+// A case's origin has no options, but the server writes "email" in it. A deleted setting has no option either.
 const optionLabel = (field: Field, value: string) =>
   field.options?.find((o) => o.value === value)?.label ??
-  (field.name === "origin" && value === "email" ? i18n.t("Email") : value);
+  (field.name === "origin" && value === "email" ? i18n.t("Email") : field.source ? settingName(value) : value);

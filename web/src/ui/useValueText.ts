@@ -5,12 +5,12 @@ import { titleOf } from "./title";
 import { textOf } from "./Value";
 
 // useValueText is like textOf for a value in an edit, where a link is only an ID. It fetches the linked
-// record's title.
+// record's title. A record without one, such as a line, is shown by its entity.
 export function useValueText(field: Field, value: unknown): string {
   const id = field.kind === "link" && typeof value === "string" ? value : "";
   const entity = useEntity(field.target ?? "");
   const linked = useItem(field.target ?? "", id);
   if (id === "") return textOf(field, value);
   if (linked.error) return i18n.t("Not available");
-  return entity && linked.data ? titleOf(entity, linked.data) : "…";
+  return entity && linked.data ? titleOf(entity, linked.data) || entity.label : "…";
 }

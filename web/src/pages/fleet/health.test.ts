@@ -41,3 +41,7 @@ test.each(["url_unapproved", "url_address_lost"])("%s waits for an approval", (c
   const moved = { ...node("degraded", code), requested_url: "https://192.168.1.11" };
   expect(healthOf(moved).text).toBe("Waiting for approval of its new address");
 });
+
+test("a pending recovery has translatable advice", () => {
+  expect(healthOf(node("degraded", "recovery_pending")).advice).toContain("tradepost operator recovery list");
+});

@@ -103,8 +103,14 @@ function describeProblem(problem: NodeProblem, n: FleetNode, now: number): Descr
         i18n.t("This node has been offline too long. Editing resumes when it reconnects."),
       ];
     case "masters_rolled_back":
-    case "recovery_pending":
       return [i18n.t("Recovery is not complete"), `${problem.message}. ${problem.remedy}`];
+    case "recovery_pending":
+      return [
+        i18n.t("Recovery is not complete"),
+        i18n.t(
+          "Run `tradepost operator recovery list` at a master. It shows which branches have not reported, what they can return, and the next step.",
+        ),
+      ];
     case "disk_low":
       return [i18n.t("Disk almost full"), i18n.t("Free up disk space, or this node will stop accepting changes.")];
     case "disk_full":

@@ -142,7 +142,7 @@ export function stepsOf(
         steps: [
           draftStep,
           step(i18n.t("Issued"), issued),
-          step(credited ? i18n.t("Credited") : i18n.t("Paid"), issued && paid),
+          step(credited ? i18n.t("Credited") : i18n.t({ id: "choice/Paid", message: "Paid" }), issued && paid),
         ],
         actions: issued
           ? paid === true || refund.length > 0

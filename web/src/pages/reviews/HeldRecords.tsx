@@ -3,6 +3,7 @@ import { Button, Text } from "@mantine/core";
 import { useState } from "react";
 import { useEntity } from "../../api/hooks";
 import type { Api } from "../../api/types";
+import { colon } from "../../ui/labels";
 import { textOf } from "../../ui/Value";
 
 // HeldRecords counts the records of one entity that held edits change, and lists those that have an amount.
@@ -15,7 +16,7 @@ export function HeldRecords({ held }: { held: Api["HeldRecords"] }) {
   return (
     <div>
       <Text>
-        {entity?.plural ?? held.entity}: {count}{" "}
+        {(entity?.plural ?? held.entity) + colon() + count}{" "}
         {deleted ? <b>{i18n.t("(to be deleted or merged: {n, number})", { n: deleted })}</b> : null}
       </Text>
       {documents.slice(0, limit).map(({ record, title, account, fields }) => (

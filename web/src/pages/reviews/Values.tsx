@@ -7,6 +7,7 @@ import { type Op, type ReviewItem, type ReviewValue, useResolveReview, useReview
 import type { Field } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDateTime } from "../../ui/format";
+import { colon } from "../../ui/labels";
 import { titleOf } from "../../ui/title";
 import { useValueText } from "../../ui/useValueText";
 import { opLabel, siteLabel, withoutIds } from "./labels";
@@ -132,7 +133,8 @@ function HeldOp({ op, created }: { op: Op; created: Set<unknown> }) {
       </Text>
       {(changed.length > 0 ? changed : shown).map((f) => (
         <Text key={f.name} style={{ overflowWrap: "anywhere" }}>
-          {f.label}: <ValueText field={f} value={fields[f.name]} />{" "}
+          {f.label + colon()}
+          <ValueText field={f} value={fields[f.name]} />{" "}
           {record && changed.length > 0 && <Now field={f} value={record[f.name]} />}
         </Text>
       ))}

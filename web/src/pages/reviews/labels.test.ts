@@ -92,3 +92,10 @@ test("saving again without a replacement names the field with the missing link",
   expect(describeMissingLink(item, owner, "no record 01a2-ffff")).toBeUndefined();
   expect(describeMissingLink(item, undefined, "no record 01a2-d6f3")).toBeUndefined();
 });
+
+test("the alert about repeated revocations is translated around its list", () => {
+  const list = "User ana@example.com: deactivated";
+  const message = `… so it was revoked again. ${list}. A user who can no longer …`;
+  const item = { ...conflict, kind: "alert", code: "revoked_again", message } as unknown as ReviewItem;
+  expect(describeReview(item)).toMatch(/^The restore brought back .* User ana@example.com: deactivated\. A user/);
+});

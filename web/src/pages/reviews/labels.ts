@@ -36,6 +36,13 @@ function describeEdit(item: ReviewItem, entity: Entity | undefined, name: (actor
       { numbers },
     );
   }
+  const [, revoked] = /so it was revoked again\. (.*)\. A user who can no longer/s.exec(item.message) ?? [];
+  if (String(item.code) === "revoked_again" && revoked) {
+    return i18n.t(
+      "The restore brought back access that had been revoked since the backup, so it was revoked again. {revoked}. A user who can no longer sign in needs a new invitation. Roles, teams and other access that head office gave after the backup are not restored; give them again.",
+      { revoked },
+    );
+  }
   if (item.kind === "collision")
     return (item.title && describeCollision(item.invariant, item.title)) || serverText(item.message);
   if (item.kind === "rejected" && item.code === "depends_on")
