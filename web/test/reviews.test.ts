@@ -226,3 +226,35 @@ test("a manager accepts a dismissed user's work, completes a blocked edit, and i
   expect(await cluster.list("m1", "order", 'account.email == "quay@example.com"')).toHaveLength(1);
   expect(await cluster.list("m1", "lead", 'first_name == "Ilona" && last_name == "Varga"')).toHaveLength(1);
 });
+
+test("billing pages warn of a payment that awaits review because its customer moved", async ({ browser }) => {
+  const [cluster, stop] = await startCluster(1, 1);
+  onTestFinished(stop);
+  await cluster.run("m1", "review", "resolve", "--dismiss-all");
+  await cluster.addUser("bea@example.com", "Bea Billing", "--role", "billing");
+  const account = crypto.randomUUID();
+  const save = (side: Side, op: string, entity: string, record: string, fields: object) =>
+    cluster.send(side, "POST", "mutations", { ops: [{ op, entity, record, fields }] });
+  await save("m1", "create", "account", account, { name: "Harbor Supply", territory: "sydney" });
+  await cluster.waitForSync();
+  await cluster.run("m1", "wan", "cut", "sydney");
+  await save("m1", "patch", "account", account, { territory: "headoffice" });
+  const payment = { account, payment_date: "2026-03-02", amount: euros(500) };
+  await save("sydney", "create", "payment", crypto.randomUUID(), payment);
+  await cluster.run("m1", "wan", "heal", "sydney");
+  await cluster.waitForSync();
+
+  const page = await signIn(browser, cluster.at("m1"), "bea@example.com");
+  const warning = page.getByRole("alert").filter({ hasText: "payments await review" });
+  for (const path of ["/app/dashboards", "/app/insights/receivables"]) {
+    await page.goto(path);
+    await warning.waitFor();
+  }
+  await warning.getByRole("link", { name: "Needs review" }).click();
+  const saveAgain = page.getByRole("button", { name: "Save again" });
+  await saveAgain.click();
+  await saveAgain.waitFor({ state: "detached" });
+  await page.goto("/app/insights/receivables");
+  await page.getByRole("link", { name: "Harbor Supply" }).first().waitFor();
+  expect(await warning.count()).toBe(0);
+});

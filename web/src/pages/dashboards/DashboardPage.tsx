@@ -29,6 +29,7 @@ import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import { CurrencySelect, noConversion } from "../../ui/report/CurrencySelect";
 import { displayName } from "../../ui/report/names";
 import { ReportExportMenu } from "../../ui/report/ReportExportMenu";
+import { billingEntities, HeldBillingAlert } from "../reviews/HeldBillingAlert";
 import { positionBefore } from "./arrange";
 import { DashboardSettings } from "./DashboardSettings";
 import classes from "./dashboard.module.css";
@@ -217,6 +218,7 @@ function Cards({
         </Text>
       )}
       <ErrorAlert error={arrange.error} />
+      {cards.some((card) => billingEntities.includes(card.report.entity)) && <HeldBillingAlert />}
       {coverageStated && <BasisNote text={[...coverages][0]} />}
       <ul className={classes.grid} aria-label={i18n.t("Widgets")}>
         {cards.map((card, i) => (

@@ -7,6 +7,7 @@ import { AnchorLink } from "../../ui/links";
 import { Panel } from "../../ui/Panel";
 import { ReportExportMenu } from "../../ui/report/ReportExportMenu";
 import { formatMoney } from "../../ui/Value";
+import { HeldBillingAlert } from "../reviews/HeldBillingAlert";
 import { Analysis } from "./Analysis";
 import { type Column, DataTable } from "./DataTable";
 import { StatementButton } from "./StatementButton";
@@ -59,13 +60,16 @@ export default function ReceivablesTab() {
   return (
     <Analysis query={query}>
       {(report) => (
-        <Panel
-          title={i18n.t("Receivables")}
-          note={formatFullDate(report.as_of)}
-          actions={canExport && exportMenu(report.as_of)}
-        >
-          <DataTable label={i18n.t("Receivables")} rows={[...report.totals, ...report.rows]} columns={columns} />
-        </Panel>
+        <>
+          <HeldBillingAlert />
+          <Panel
+            title={i18n.t("Receivables")}
+            note={formatFullDate(report.as_of)}
+            actions={canExport && exportMenu(report.as_of)}
+          >
+            <DataTable label={i18n.t("Receivables")} rows={[...report.totals, ...report.rows]} columns={columns} />
+          </Panel>
+        </>
       )}
     </Analysis>
   );

@@ -5,6 +5,7 @@ import { saveAs } from "../../api/download";
 import { DateInput } from "../../ui/DateInput";
 import { isoDate } from "../../ui/dates";
 import { ActionDialog } from "../../ui/form/ActionDialog";
+import { HeldBillingAlert } from "../reviews/HeldBillingAlert";
 
 interface Props {
   id: string; // of the account
@@ -22,6 +23,7 @@ export default function StatementDialog({ id, title, lastDay = isoDate(new Date(
     api.getResponse("/account/{id}/statement", { path: { id }, query: { from, to } }).then(saveAs(`${name} ${to}.pdf`));
   return (
     <ActionDialog title={name} label={i18n.t("Download PDF")} action={download} onClose={onClose}>
+      <HeldBillingAlert />
       <DateInput required label={i18n.t("From")} value={from} onChange={setFrom} />
       <DateInput required label={i18n.t("To")} value={to} onChange={setTo} />
     </ActionDialog>
