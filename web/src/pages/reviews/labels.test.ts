@@ -99,3 +99,15 @@ test("the alert about repeated revocations is translated around its list", () =>
   const item = { ...conflict, kind: "alert", code: "revoked_again", message } as unknown as ReviewItem;
   expect(describeReview(item)).toMatch(/^The restore brought back .* User ana@example.com: deactivated\. A user/);
 });
+
+test("an edit for a customer who moved says so, and names the button", () => {
+  const source = readFileSync(new URL("../../../../crm/decide/moved.go", import.meta.url), "utf8");
+  const format = /"(%s %s was not saved.*)"/.exec(source)?.[1] ?? "";
+  const about = (moved: string) => format.replace("%s %s", "Invoice INV-7").replace("%s", moved);
+  const item: ReviewItem = { ...conflict, kind: "rejected", code: "territory", message: about("its account") };
+  expect(describeReview(item, account)).toMatch(/the customer moved/);
+  expect(describeReview(item, account)).toContain(actionLabel("apply", item));
+  expect(describeReview({ ...item, kind: "notice" })).toMatch(/the customer moved.* Your later edits/);
+  expect(describeReview({ ...item, entity: "account", message: about("it") })).toMatch(/the customer moved/);
+  expect(describeReview({ ...item, entity: "lead", message: about("it") })).not.toMatch(/customer/);
+});

@@ -27,6 +27,13 @@ function describeWork({ name, site, changes }: NonNullable<ReviewItem["work"]>):
   );
 }
 
+// isAboutMovedCustomer recognizes the rejection of an edit for an account that the author's site no longer holds, and
+// the author's notice of it. The notice has no code, so this reads the message.
+function isAboutMovedCustomer({ kind, entity, message }: ReviewItem): boolean {
+  const reason = `because ${entity === "account" ? "it" : "its account"} is not in the territories`;
+  return (kind === "rejected" || kind === "notice") && message.includes(reason);
+}
+
 function describeEdit(item: ReviewItem, entity: Entity | undefined, name: (actor: string) => string): string {
   const field = entity?.fields.find((f) => f.name === item.field)?.label;
   if (String(item.code) === "masters_rolled_back") {
@@ -47,6 +54,12 @@ function describeEdit(item: ReviewItem, entity: Entity | undefined, name: (actor
     return (item.title && describeCollision(item.invariant, item.title)) || serverText(item.message);
   if (item.kind === "rejected" && item.code === "depends_on")
     return i18n.t("This edit needs a new record that was rejected. Resolve the item about that record first.");
+  if (isAboutMovedCustomer(item)) {
+    const text = i18n.t(
+      "This edit was not saved, because the customer moved out of the branch’s territories before it synced. Someone who can edit the customer must click “Save again”.",
+    );
+    return item.kind === "notice" ? `${text} ${i18n.t("Your later edits for this customer await review too.")}` : text;
+  }
   if (item.kind === "rejected" && entity) return describeRejection(item, entity, name(item.actor ?? ""));
   if (isMerged(item) && item.title) {
     return i18n.t("{title} was created at two sites before the sites had synced. The records have been merged.", {
