@@ -30,6 +30,19 @@ test.each(["", "Code\tDescription\tQty\tPrice\n"])("an empty description column 
   ]);
 });
 
+test.each([
+  ["A\t\t6.00", { unit_price: "6.00" }],
+  ["A\t\t6.00\nB\t\t7.00", { unit_price: "6.00" }],
+  ["A\t\t6.00\nB\t3\t7.00", { unit_price: "6.00" }],
+  ["A\t\t\t6.00", { unit_price: "6.00" }],
+  ["A\t\t6.00\t10%", { unit_price: "6.00", discount: "10" }],
+  ["A\t\t$6.00\t10", { unit_price: "6.00", discount: "10" }],
+  ["Item\tQty\tPrice\tDiscount\nA\t\t6.00\t10", { unit_price: "6.00", discount: "10" }],
+  ["Item\tDescription\tQty\nA\t\t3", { quantity: "3" }],
+])("a blank cell in %j moves no number and drops no row", (text, want) => {
+  expect(parsePastedRows(text)?.[0]).toEqual({ name: "A", ...want });
+});
+
 test("lines keep their order, and only changes are sent", () => {
   const item = (id: string, line_number: number) => ({ id, entity: "order_line", etag: "t", line_number });
   const items = [item("a", 1), item("b", 2)];

@@ -168,16 +168,29 @@ const withoutUnit = (cell: string) => cell.replace(/[%\p{Sc}]|\b[A-Z]{3}\b/gu, "
 // isQuantity also accepts a number that parseNumber finds ambiguous, such as 1,200.
 const isQuantity = (cell: string) => /^[+-]?[.,]?\d[\d\s.,']*([A-Z]{3})?$/.test(cell);
 
+const isNumber = (cell = "") => isQuantity(cell.replace(/\p{Sc}/gu, "").trim());
+
+// hasBlankDescriptions reports whether the first of the columns is empty and stands for descriptions rather than
+// quantities. Without a known heading, that takes two more columns that can be the quantity and the price.
+function hasBlankDescriptions(rows: string[][], heading = ""): boolean {
+  if (rows.some((cells) => cells[0]) || /^(qt|quant|cant|množ)/i.test(heading)) return false;
+  if (/^(desc|popis)/i.test(heading)) return true;
+  const startsWithPrice = ([, first = "", second = ""]: string[]) => /\p{Sc}/u.test(first) || second.includes("%");
+  return rows.some((cells) => cells.length > 2) && !rows.some(startsWithPrice);
+}
+
 // parsePastedRows parses rows copied from a spreadsheet. The first cell of a row names the product. Any text
-// before the first number is the description, and so is a second column that is always empty. The numbers are
-// quantity, price, discount and tax rate, in that order. An invalid number stays in its column for the user to
-// correct. It returns undefined if the text is a single cell.
+// before the first number is the description. The numbers are quantity, price, discount and tax rate, in that order.
+// An invalid number stays in its column for the user to correct. A first row that has text above a number, and no
+// number itself, is a header. It returns undefined if the text is a single cell.
 export function parsePastedRows(text: string): Record<string, string>[] | undefined {
   const rows = text.replace(/\r\n?/g, "\n").replace(/\n+$/, "").split("\n");
   if (rows.length === 1 && !text.includes("\t")) return undefined;
   const table = rows.map((row) => row.split("\t").map((cell) => cell.trim()));
-  const numbered = table.map((row) => row.slice(1)).filter((cells) => cells.some(isQuantity));
-  const lacksDescriptions = numbered.length > 0 && numbered.every((cells) => !cells[0]);
+  const [top = [], ...below] = table.map((row) => row.slice(1));
+  const hasHeader = !top.some(isNumber) && below.some((cells) => top.some((cell, i) => cell && isNumber(cells[i])));
+  const numbered = [top, ...below].filter((cells) => cells.some(isQuantity));
+  const lacksDescriptions = numbered.length > 0 && hasBlankDescriptions(numbered, hasHeader ? top[0] : "");
   const isTextColumn = (i: number) =>
     (i === 0 && lacksDescriptions) || numbered.some((cells) => cells[i] && i < cells.findIndex(isQuantity));
   const parsedRows = table.map(([name = "", ...cells]) => {
@@ -196,7 +209,5 @@ export function parsePastedRows(text: string): Record<string, string>[] | undefi
     });
     return out;
   });
-  const [first, second] = parsedRows;
-  const hasHeader = second?.quantity !== undefined && first?.quantity === undefined;
   return (hasHeader ? parsedRows.slice(1) : parsedRows).filter((row) => row.name || row.description);
 }
