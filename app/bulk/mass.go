@@ -15,6 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
+	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/app/mass"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -163,7 +164,8 @@ func (j *Jobs) massUpdateFailedRows(ctx context.Context, id int, disclose func(s
 	rows := [][]string{{"id", "field", "code", "error"}}
 	for _, t := range plan.Targets {
 		for _, p := range t.Problems {
-			rows = append(rows, []string{disclose(t.Entity, t.Record), p.Field, string(p.Code), p.Message})
+			message := importer.EscapeFormula(p.Message, crm.Text)
+			rows = append(rows, []string{disclose(t.Entity, t.Record), p.Field, string(p.Code), message})
 		}
 	}
 	var b bytes.Buffer

@@ -55,7 +55,8 @@ func hostileStrings(t *testing.T) (out []string) {
 	if testing.Short() || errors.Is(err, fs.ErrNotExist) {
 		t.Log("using a small built-in set instead of the hostile input corpus")
 		return []string{
-			"=1+1", "'=1+1", "''", "\"quoted\", and; more", "two\nlines", "Ω≈ç√∫", "-1", "+47", "@SUM(A1)",
+			"=1+1", "'=1+1", "a;=1+3", "a;'=1+3",
+			"''", "\"quoted\", and; more", "two\nlines", "Ω≈ç√∫", "-1", "+47", "@SUM(A1)",
 			"\t tab", "NULL", "0042", "1e5", "{{7*7}}", "<b>", "田中さん", "\u202eright to left",
 		}
 	}

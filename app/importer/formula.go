@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/csvcell"
 )
 
 // needsEscaping reports whether a spreadsheet might treat s as a formula, or an import might treat it as
@@ -19,9 +20,10 @@ func isPhoneNumber(s string) bool {
 	return len(s) > 1 && s[0] == '+' && strings.Trim(s[1:], "0123456789 ") == ""
 }
 
-// EscapeFormula prefixes a quote to text that a spreadsheet might treat as a formula. An import of an export
-// removes the quote.
+// EscapeFormula prefixes a quote to text that a spreadsheet might treat as a formula, also where it might split
+// the cell. An import of an export removes the quotes.
 func EscapeFormula(s string, k crm.Kind) string {
+	s = csvcell.EscapeInner(s)
 	if !needsEscaping(s) || k == crm.Phone && isPhoneNumber(s) {
 		return s
 	}
@@ -30,6 +32,7 @@ func EscapeFormula(s string, k crm.Kind) string {
 
 // escapeForImport prefixes a quote only if an import would otherwise misread s.
 func escapeForImport(s string) string {
+	s = csvcell.KeepInner(s)
 	if s == "NULL" || strings.HasPrefix(s, "'") && needsEscaping(s) {
 		return "'" + s
 	}
@@ -38,6 +41,7 @@ func escapeForImport(s string) string {
 
 // unescapeFormula reverses EscapeFormula and escapeForImport.
 func unescapeFormula(s string) string {
+	s = csvcell.UnescapeInner(s)
 	if strings.HasPrefix(s, "'") && needsEscaping(s) {
 		return s[1:]
 	}
@@ -54,6 +58,9 @@ func isOwnFile(header []string) bool {
 func keepQuotes(cells []string) {
 	for i, c := range cells {
 		c = strings.TrimSpace(c)
+		if kept := csvcell.KeepInner(c); kept != c {
+			c, cells[i] = kept, kept
+		}
 		if !strings.HasPrefix(c, "'") || !needsEscaping(c) {
 			continue
 		}

@@ -379,6 +379,14 @@ func TestExport_SavedInASpreadsheetAndImportedTwice(t *testing.T) {
 	}
 }
 
+func TestExportEscapesFormulasAfterSemicolons(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "name,description\n\"a;=1+3\",\"b;'=2\"\n"))
+	wantSubstrings(t, mustRun(t, d, "export", "account"), "a;'=1+3", "b;''=2")
+	wantSubstrings(t, mustRun(t, d, "export", "account", "--raw"), "a;=1+3", "b;''=2")
+}
+
 func TestExportEscapesFormulas(t *testing.T) {
 	t.Parallel()
 	b, err := os.ReadFile(filepath.Join(sharedDataDir, "abuse", "csv-injection", "payloads.json"))

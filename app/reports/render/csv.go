@@ -22,7 +22,7 @@ func (f *File) CSV(w io.Writer) error {
 		}
 		lines = append(lines, s.csvRows()...)
 	}
-	return csv.NewWriter(w).WriteAll(append(lines, []string{f.Footer}))
+	return csv.NewWriter(w).WriteAll(append(lines, []string{importer.EscapeFormula(f.Footer, crm.Text)}))
 }
 
 // csvRows returns the sheet's non-empty CSV rows. Text is escaped to prevent formula injection.
@@ -46,7 +46,7 @@ func (s *Sheet) csvRows() (lines [][]string) {
 		}
 	}
 	if s.Basis != "" { // last, so that the header is on the same line at every node
-		lines = append(lines, []string{s.Basis})
+		lines = append(lines, []string{importer.EscapeFormula(s.Basis, crm.Text)})
 	}
 	return lines
 }

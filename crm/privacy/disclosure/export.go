@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/crm/csvcell"
 )
 
 // A Relation says how a record relates to a person.
@@ -134,6 +136,7 @@ func (x Export) WriteCSV(w io.Writer) error {
 
 // escapeFormula keeps a spreadsheet from interpreting s as a formula.
 func escapeFormula(s string) string {
+	s = csvcell.EscapeInner(s)
 	if s != "" && slices.Contains([]byte("=+-@\t\r"), s[0]) {
 		return "'" + s
 	}

@@ -27,8 +27,10 @@ file and import it again: its id column identifies each record, and its updated_
 protects changes made since the export. With --fields, include both.
 
 Spreadsheets treat a cell that starts with =, +, - or @ as a formula. Unless you pass
---raw, such text is prefixed with an apostrophe, which import removes if the file has the
-id column. --format xlsx writes an Excel workbook with typed text, number and date cells.
+--raw, such text is prefixed with an apostrophe, also after a semicolon, tab or line break
+inside a cell. Import removes these apostrophes if the file has the id column.
+
+--format xlsx writes an Excel workbook with typed text, number and date cells.
 
 --format parquet writes typed columns for analysis in other tools. It includes computed
 fields, and cannot be imported.

@@ -5,7 +5,7 @@ import { toCsv } from "./csv";
 beforeAll(() => i18n.loadAndActivate({ locale: "en", messages: {} }));
 
 test("escapes formulas, quotes and commas in values", () => {
-  const fields = [{ name: "note", label: "Note", value: '=HYPERLINK("http://x","y")' }];
+  const fields = [{ name: "note", label: "Note", value: '=HYPERLINK("http://x","y");=1+3' }];
   const records = [
     {
       id: "1",
@@ -19,5 +19,5 @@ test("escapes formulas, quotes and commas in values", () => {
     },
   ];
   const lines = toCsv({ at: "", node: "m1", records, accessed_by: [] }).split("\r\n");
-  expect(lines[1]).toBe('"Contact","Ana ""A"" Silva","Note","\'=HYPERLINK(""http://x"",""y"")","2026","web"');
+  expect(lines[1]).toBe('"Contact","Ana ""A"" Silva","Note","\'=HYPERLINK(""http://x"",""y"");\'=1+3","2026","web"');
 });

@@ -2,8 +2,15 @@ import { i18n } from "@lingui/core";
 import type { PersonalData } from "../../api/privacy";
 import { describeCoverage } from "../audit/describeCoverage";
 
-// quoteCell quotes a CSV value and escapes leading characters that a spreadsheet would treat as a formula.
-const quoteCell = (text: string) => `"${(/^[=+\-@\t\r]/.test(text) ? `'${text}` : text).replaceAll('"', '""')}"`;
+// formulaStart matches what precedes a formula at a place where a spreadsheet might split the cell.
+// The Go package csvcell explains the rule.
+const formulaStart = /[;\t] *(?="*[=+\-@])|[\r\n] *(?="*(?:=|[+\-@].*[(|]))/g;
+
+// quoteCell quotes a CSV value and escapes what a spreadsheet would treat as a formula.
+function quoteCell(text: string): string {
+  const escaped = text.replace(formulaStart, "$&'").replace(/^[=+\-@\t\r]/, "'$&");
+  return `"${escaped.replaceAll('"', '""')}"`;
+}
 
 // toCsv formats a person's data as CSV, with one row per value.
 export function toCsv(data: PersonalData): string {
