@@ -42,8 +42,8 @@ export function ReportView({ query, chartType, result, name, height = 260, state
       {shape.rows.length === 0 && shape.groups.length > 0 ? (
         <EmptyState
           icon="chart"
-          title={i18n.t("No data yet.")}
-          hint={i18n.t("Add more records, or widen the filter or the period.")}
+          title={i18n.t("Nothing to show")}
+          hint={i18n.t("No records match the report’s filter and period.")}
         />
       ) : (
         <ReportBody
