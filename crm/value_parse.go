@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -218,7 +219,7 @@ func (f *Field) parseDecimal(s string) (Value, error) {
 	}
 	v, ok := parseDecimal(num, currency)
 	if !ok {
-		return Value{}, f.invalid("%q is not a number with at most %d decimals", Clip(s), MaxScale)
+		return Value{}, f.invalid("%q %s", Clip(s), DecimalProblem(num))
 	}
 	return v, nil
 }
@@ -245,6 +246,16 @@ func isCurrency(s string) bool {
 // ParseDecimal reads digits with an optional sign and point, at most MaxScale
 // decimals, and nothing else.
 func ParseDecimal(s string) (Value, bool) { return parseDecimal(s, "") }
+
+// DecimalProblem says why [ParseDecimal] refuses s, in words that follow the number in an error message.
+func DecimalProblem(s string) string {
+	intPart, frac, _ := strings.Cut(s, ".")
+	_, err := strconv.ParseInt(intPart+frac, 10, 64)
+	if errors.Is(err, strconv.ErrRange) && len(frac) <= MaxScale {
+		return "is too large; use at most 18 digits"
+	}
+	return fmt.Sprintf("is not a number with at most %d decimals", MaxScale)
+}
 
 func parseDecimal(s, currency string) (Value, bool) {
 	intPart, frac, hasPoint := strings.Cut(s, ".")
@@ -293,7 +304,7 @@ func (f *Field) parseJSON(raw json.RawMessage) (Value, error) {
 		}
 		v, ok := parseDecimal(m.Amount, m.Currency)
 		if !ok {
-			return Value{}, f.invalid("amount %q is not a number with at most %d decimals", Clip(m.Amount), MaxScale)
+			return Value{}, f.invalid("%q %s", Clip(m.Amount), DecimalProblem(m.Amount))
 		}
 		return v, nil
 	case raw[0] == '{' && f.Kind == Encrypted:

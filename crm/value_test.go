@@ -228,3 +228,17 @@ func TestField_ParsesChoiceByValueOrLabel(t *testing.T) {
 		}
 	}
 }
+
+func TestDecimal_SaysWhyItIsRefused(t *testing.T) {
+	f := &crm.Field{Name: "price", Kind: crm.Decimal, Money: true}
+	for text, want := range map[string]string{
+		`"99999999999999999999.99"`:                              "is too large",
+		`{"amount":"-99999999999999999999.99","currency":"EUR"}`: "is too large",
+		`"0.12345678901234567890123"`:                            "at most 9 decimals",
+		`"much"`:                                                 "is not a number",
+	} {
+		if _, err := f.ParseJSON([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("ParseJSON(%s) = %v, want an error with %q", text, err, want)
+		}
+	}
+}

@@ -81,7 +81,7 @@ func TestColumnValues(t *testing.T) {
 		{"opportunity.amount", spec{}, "(12.5) | 12.5- | −12.5 | (-1) | 50+ | 1-2 | 5% | 5K",
 			"-12.5 | -12.5 | -12.5 | !not a number | !not a number | !not a number | !not a number | !unknown currency"},
 		{"opportunity.amount", spec{}, "1.5E+3 | 1e-05 | 61.879999999999995 | 0.1234567891 | 1e99",
-			"1500 | 0.00001 | 61.88 | !at most 9 decimals | !not a number"},
+			"1500 | 0.00001 | 61.88 | !at most 9 decimals | !too large"},
 		{"opportunity.amount", spec{}, "$20 | ¥20 | 20 kr | €20 | £20 | US$20 | $20 CAD | NOK 20 | €20 USD",
 			"!--currency USD | !--currency JPY | !--currency | 20 EUR | 20 GBP | 20 USD | 20 CAD | 20 NOK | !one currency"},
 		{"opportunity.amount", spec{Currency: "CAD"}, "$20.00 | ($20) | -$20 | 20 | 20 € | 20 kr",

@@ -217,7 +217,7 @@ func (o cellOptions) parseNumber(f *crm.Field, s string) (crm.Value, error) {
 	}
 	v, ok := crm.ParseDecimal(plain)
 	if !ok {
-		return notANumber()
+		return crm.Value{}, cellError(s, "%s", crm.DecimalProblem(plain))
 	}
 	if !f.Money {
 		return v, nil
