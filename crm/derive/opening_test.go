@@ -66,12 +66,14 @@ func TestOpening_EnteredOfflineAfterAPaymentIsReviewed(t *testing.T) {
 		{"", "balance=30_EUR", "60.00_EUR", crm.Merged},
 		{"", "payment_status=settled", "60.00_EUR", crm.Merged},
 		{"", "balance=100_EUR", "60.00_EUR", crm.Accepted},
-		{"paid=10_EUR", "paid=50_EUR", "50.00_EUR", crm.Merged},
+		{"paid=10_EUR", "paid=30_EUR", "50.00_EUR", crm.Merged},
 		{"paid=10_EUR", "paid=10_EUR", "50.00_EUR", crm.Accepted},
 	} {
 		t.Run(c.opening+" then "+c.entered, func(t *testing.T) {
 			fx := newFixture(t)
+			fx.intent = "invoice.import"
 			fx.mustAccept(fx.do("create invoice/i account=acme invoice_date=1969-01-05 status=issued total=100_EUR " + c.opening))
+			fx.intent = ""
 			seen := fx.headRev()
 			fx.mustAccept(fx.do("create payment/p invoice=i payment_date=1969-12-31 amount=40_EUR"))
 			fx.site, fx.versioned = "lisbon", true
