@@ -91,7 +91,12 @@ func (c *change) writeItem(it *syncproto.Item) error {
 		_, err := c.tx.Drop(it.Entity, it.ID)
 		return err
 	}
-	return c.tx.Put(updated)
+	if err := c.tx.Put(updated); err != nil || old == nil || c.losses == nil {
+		return err
+	}
+	// A timeline switch keeps no history. The resent territories were dropped with theirs, but old may be in a
+	// territory that the site does not have in the new timeline, and its values may never have existed there.
+	return c.tx.EraseHistory(updated)
 }
 
 // recordAfter returns the record after the item is applied, or nil if it moved out. A move-out item does

@@ -106,6 +106,11 @@ func (h *historyTable) erase(k RecordKey, rev crm.Rev) error {
 	}
 }
 
+// EraseHistory deletes the history of r, which must be the stored state of its record.
+func (tx *Tx) EraseHistory(r *crm.Record) error {
+	return tx.history.erase(RecordKey{r.Entity, r.ID}, r.Stamp.Rev)
+}
+
 // EraseMergedHistory deletes the history of merged records whose survivor is not in this file, and returns
 // the number of records whose history it deleted. This is needed because the tombstone of a merged record
 // stays when its survivor moves to another territory, and its history holds all of the record's former
