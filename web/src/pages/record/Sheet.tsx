@@ -16,6 +16,7 @@ import {
   cellValue,
   hasForeignPrice,
   isBlank,
+  isUnnamed,
   numericFields,
   parsePastedRows,
   type Row,
@@ -112,6 +113,7 @@ export function Sheet({ ref, lineEntity, currency, sheet, preview, errors, runLo
         ...cells,
         description: cells.description ?? String(product?.name ?? name),
         ...(product && { product: { id: product.id, title: String(product.name) } }),
+        pasted: true,
         unmatched: product ? "" : name,
         own_price: Boolean(cells.unit_price),
       };
@@ -244,6 +246,11 @@ const SheetRow = memo(function SheetRow({
               from: String(row.typed.priced_in),
               currency,
             })}
+          </Text>
+        )}
+        {Boolean(row.typed.pasted) && !row.typed.unmatched && isUnnamed(row) && (
+          <Text size="xs" c="var(--app-warning)" role="status">
+            {i18n.t("This pasted row has no product or description. Enter one, or remove the line.")}
           </Text>
         )}
         {Boolean(row.typed.unmatched) && !product && (

@@ -43,6 +43,25 @@ test.each([
   expect(parsePastedRows(text)?.[0]).toEqual({ name: "A", ...want });
 });
 
+test.each([
+  ["A\t1\t10\n\t7\t11\nB\t2\t20", 3, { name: "", quantity: "7", unit_price: "11" }],
+  ["Item\tQty\tPrice\nA\t1\t10\n\t7\n\t\t\nB\t2\t20", 3, { name: "", quantity: "7" }],
+  ["A\t1\t10\n\t\t10.00", 2, { name: "", unit_price: "10.00" }],
+  ["A\t1\t10\n\t\tTotal", 2, { name: "", description: "Total" }],
+  ["A\t1\t10\t0\t21\t12.10\n\t\t\t\t\t12.10", 2, { name: "", description: "12.10" }],
+])("only a header and empty rows are left out of %j", (text, count, second) => {
+  const rows = parsePastedRows(text);
+  expect(rows).toHaveLength(count);
+  expect(rows?.[1]).toEqual(second);
+});
+
+test("a pasted row with only a quantity is saved", () => {
+  const line = { name: "order_line", fields: [{ id: 1, name: "quantity", label: "", kind: "decimal" }] } as Entity;
+  const typed = { order: ["n"], "n.quantity": "7", "n.pasted": true };
+  const { ops } = opsOf({ document: "order", id: "o", line, currency: "EUR" }, [], { typed });
+  expect(ops).toEqual([{ op: "create", entity: "order_line", record: "n", fields: { order: "o", quantity: "7" } }]);
+});
+
 test("lines keep their order, and only changes are sent", () => {
   const item = (id: string, line_number: number) => ({ id, entity: "order_line", etag: "t", line_number });
   const items = [item("a", 1), item("b", 2)];

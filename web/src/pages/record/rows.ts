@@ -19,7 +19,7 @@ const draftField = (name: string): Field => ({ id: 0, name, label: "", kind: "te
 // under "order" and each cell under "<row key>.<field>". The pseudo-field "gone" marks a removed line, and
 // "seen" holds the line's ETag from when it was first edited. "priced_in" is the currency of the typed price,
 // and "own_price" marks a price that the user entered, as opposed to one copied from another document.
-// "unmatched" is a pasted code or name that no product has.
+// "pasted" marks a row from a spreadsheet, and "unmatched" is a pasted code or name that no product has.
 export function rowsOf(items: Item[], draft: Pick<DraftState, "typed">): Row[] {
   const itemsByID = new Map(items.map((item) => [item.id, item]));
   const order = (draft.typed.order as string[] | undefined) ?? [];
@@ -79,9 +79,12 @@ export function sheetOf(items: Item[], draft: Pick<DraftState, "typed" | "type" 
   };
 }
 
-// isBlank reports whether a row is new and has no product, description or price. Blank rows are not saved.
-export const isBlank = (row: Row): boolean =>
-  !row.item && isEmpty(row.typed.product ?? null) && isEmpty(row.typed.description ?? null) && !row.typed.unit_price;
+// isUnnamed reports whether a row is new and has no product or description.
+export const isUnnamed = (row: Row): boolean =>
+  !row.item && isEmpty(row.typed.product ?? null) && isEmpty(row.typed.description ?? null);
+
+// isBlank reports whether a row is unnamed, has no price and was not pasted. Blank rows are not saved.
+export const isBlank = (row: Row): boolean => isUnnamed(row) && !row.typed.unit_price && !row.typed.pasted;
 
 // cellValue returns the input value of a cell.
 export function cellValue(row: Row, field: Field): InputValue {
@@ -170,6 +173,8 @@ const isQuantity = (cell: string) => /^[+-]?[.,]?\d[\d\s.,']*([A-Z]{3})?$/.test(
 
 const isNumber = (cell = "") => isQuantity(cell.replace(/\p{Sc}/gu, "").trim());
 
+const hasValue = (row: Record<string, string>) => Object.values(row).some(Boolean);
+
 // hasBlankDescriptions reports whether the first of the columns is empty and stands for descriptions rather than
 // quantities. Without a known heading, that takes two more columns that can be the quantity and the price.
 function hasBlankDescriptions(rows: string[][], heading = ""): boolean {
@@ -182,7 +187,8 @@ function hasBlankDescriptions(rows: string[][], heading = ""): boolean {
 // parsePastedRows parses rows copied from a spreadsheet. The first cell of a row names the product. Any text
 // before the first number is the description. The numbers are quantity, price, discount and tax rate, in that order.
 // An invalid number stays in its column for the user to correct. A first row that has text above a number, and no
-// number itself, is a header. It returns undefined if the text is a single cell.
+// number itself, is a header. Only the header and empty rows are left out: a row whose values fit no field has them as
+// its description. It returns undefined if the text is a single cell.
 export function parsePastedRows(text: string): Record<string, string>[] | undefined {
   const rows = text.replace(/\r\n?/g, "\n").replace(/\n+$/, "").split("\n");
   if (rows.length === 1 && !text.includes("\t")) return undefined;
@@ -193,7 +199,7 @@ export function parsePastedRows(text: string): Record<string, string>[] | undefi
   const lacksDescriptions = numbered.length > 0 && hasBlankDescriptions(numbered, hasHeader ? top[0] : "");
   const isTextColumn = (i: number) =>
     (i === 0 && lacksDescriptions) || numbered.some((cells) => cells[i] && i < cells.findIndex(isQuantity));
-  const parsedRows = table.map(([name = "", ...cells]) => {
+  const parsedRows = table.map(([name = "", ...cells]): Record<string, string> => {
     const out: Record<string, string> = { name };
     let index = 0;
     cells.forEach((cell, i) => {
@@ -207,7 +213,7 @@ export function parsePastedRows(text: string): Record<string, string>[] | undefi
       const currency = /\b[A-Z]{3}\b/.exec(cell.replace("€", " EUR ").replace("£", " GBP "))?.[0];
       if (currency && field === "unit_price") out.priced_in = currency;
     });
-    return out;
+    return hasValue(out) ? out : { name, description: cells.filter(Boolean).join(" ") };
   });
-  return (hasHeader ? parsedRows.slice(1) : parsedRows).filter((row) => row.name || row.description);
+  return (hasHeader ? parsedRows.slice(1) : parsedRows).filter(hasValue);
 }
