@@ -84,6 +84,27 @@ func TestHeldEmail_IsListedOnceAndCanBeAccepted(t *testing.T) {
 	servertest.WantNoLeaks(t, e.Settings.Dir, secret)
 }
 
+func TestHeldEmail_NamesTheRequiredField(t *testing.T) {
+	e := newEmailTest(t, "")
+	define := func(members string) {
+		var spec schemadiff.Spec
+		must(t, json.Unmarshal([]byte(`{"entities": [{"name": "case", "fields": [{"name": "detail", `+members+`}]}]}`), &spec))
+		e.wantCode("")(e.Client.Schema().Apply(t.Context(), spec, false))
+	}
+	define(`"kind": "text"`)
+	define(`"required": true`)
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+	e.deliver(heldBox, "rui@acme.test", "Leak")
+	const want = "the required field detail has no value; " +
+		"ask an administrator to give it a default or make it optional; then accept the email"
+	if got := e.one("held_email", `reason == "rejected"`); got.Text("description") != want {
+		t.Errorf("got %s, want the description %q", got.Fields, want)
+	}
+	define(`"default": "unknown"`)
+	e.acceptHeld(e.Client, `reason == "rejected"`, "stored")
+	e.WantColumn(t, "case", "", "detail", "unknown")
+}
+
 func TestHeldEmail_ErasedEmailStaysErased(t *testing.T) {
 	e := newEmailTest(t, "")
 	must(t, e.mail.Account(heldBox).Create("Junk", nil))

@@ -116,7 +116,11 @@ func (p *plan) entryState() channel.Values {
 		v[field.Activity] = crm.LinkValue(m.activity)
 	}
 	if p.problem != nil {
-		v[field.Description] = crm.TextValue(channel.Clip(p.problem.Message, maxNote))
+		description := p.problem.Message
+		if p.problem.Code == crm.CodeRequired {
+			description += "; then accept the email"
+		}
+		v[field.Description] = crm.TextValue(channel.Clip(description, maxNote))
 	}
 	status := e.Text(field.Status)
 	switch {

@@ -3,6 +3,7 @@ package email
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -57,9 +58,16 @@ func isRejection(err error) bool {
 	return err != nil && errcode.Lookup(code).Status < 500 && !slices.Contains([]crm.Code{crm.CodeGuard, crm.CodeExists, crm.CodeDeleted}, code)
 }
 
+// emptyField finds the name of a required field in an error. The outcome of an edit has it only in its message.
+var emptyField = regexp.MustCompile(`(\w+): the field must not be empty`)
+
 // rejection leaves out the message of err, which may quote the email.
 func rejection(err error) *crm.Error {
 	e := app.ErrorOf(err)
+	if found := emptyField.FindStringSubmatch(e.Error()); e.Code == crm.CodeRequired && found != nil {
+		const message = "the required field %s has no value; ask an administrator to give it a default or make it optional"
+		return &crm.Error{Code: e.Code, Message: fmt.Sprintf(message, found[1])}
+	}
 	cause := strings.TrimSpace(string(e.Code) + " " + e.Item)
 	return &crm.Error{Code: e.Code, Message: fmt.Sprintf("an edit was rejected (%s); ask an administrator to correct the cause", cause)}
 }
