@@ -16,14 +16,16 @@ func (b *branchNode) journalEdits() map[EditID]bool {
 		b.seqs = map[EditID]crm.Seq{}
 	}
 	journal, _ := b.rep.Files()
-	var shift crm.Seq // offset by which pending edits were renumbered
 	err := journal.View(func(j *store.JournalTx) error {
 		for _, part := range []func(crm.Seq) iter.Seq2[store.Entry, error]{j.Outbox, j.Tail} {
 			for e, err := range journalEntries(j, part) {
 				if err != nil {
 					return err
 				}
-				if e.Redacted { // purged or corrupt; only its sequence number remains
+				if e.Redacted { // purged or corrupt; only its numbers and hashes remain
+					if id := b.sim.model.edits[e.Original.Chain]; id != 0 && e.Original.Seq != 0 {
+						b.track(id, e)
+					}
 					b.trackCorrupt(e)
 					out[b.editWithSeq(e.Seq)] = true
 					continue
@@ -33,14 +35,11 @@ func (b *branchNode) journalEdits() map[EditID]bool {
 					return err
 				}
 				id := editOfActor(m.Actor)
-				if oldSeq := b.seqs[id]; oldSeq != 0 && id != 0 && e.Seq > oldSeq {
-					shift = e.Seq - oldSeq
-				}
 				out[id] = true
-				b.seqs[id] = e.Seq
+				b.track(id, e)
 			}
 		}
-		return b.trackPurged(j, shift)
+		return nil
 	})
 	if err != nil {
 		b.sim.fail("%s cannot read its journal: %w", b.name, err)
@@ -48,22 +47,24 @@ func (b *branchNode) journalEdits() map[EditID]bool {
 	return out
 }
 
-// trackPurged records the new sequence number and chain hash of pending edits that were purged because
-// they were mistaken for those of a clone. They no longer carry an edit ID, but were renumbered by the
-// same shift as the others.
-func (b *branchNode) trackPurged(j *store.JournalTx, shift crm.Seq) error {
-	for e, err := range journalEntries(j, j.Outbox) {
-		if err != nil {
-			return err
+// track records the sequence number and chain hash of an edit. The hash identifies the edit once it is redacted.
+func (b *branchNode) track(id EditID, e store.Entry) {
+	b.seqs[id], b.sim.model.edits[e.Chain] = e.Seq, id
+}
+
+// trackAcked tracks an edit that was just saved, because it can be purged before journalEdits sees it.
+func (b *branchNode) trackAcked(id EditID, seq crm.Seq) {
+	journal, _ := b.rep.Files()
+	err := journal.View(func(j *store.JournalTx) error {
+		e, where, err := j.Entry(seq)
+		if err == nil && where != store.Nowhere { // I01 reports a missing edit
+			b.track(id, e)
 		}
-		if shift == 0 || !e.Redacted || e.Seq <= shift || b.editWithSeq(e.Seq) != 0 {
-			continue
-		}
-		if id := b.editWithSeq(e.Seq - shift); id != 0 {
-			b.seqs[id], b.sim.model.edits[e.Chain] = e.Seq, id
-		}
+		return err
+	})
+	if err != nil {
+		b.sim.fail("%s cannot read edit %d, which it has just acknowledged: %w", b.name, id, err)
 	}
-	return nil
 }
 
 // journalEntries yields the entries of a part of the journal. Unreadable entries are yielded as redacted.
@@ -112,7 +113,7 @@ func (b *branchNode) trackCorrupt(e store.Entry) {
 			continue
 		}
 		if o, _, err := b.rep.Outcome(b.seqs[corruption.Edit]); err == nil && o.Seq == e.Seq {
-			b.seqs[corruption.Edit], b.sim.model.edits[e.Chain] = e.Seq, corruption.Edit
+			b.track(corruption.Edit, e)
 		}
 	}
 }

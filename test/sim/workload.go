@@ -105,6 +105,7 @@ func (w *workload) editAtBranch(b *branchNode, spec editSpec) {
 		return
 	}
 	e.Acked, e.Seq, b.seqs[e.ID] = true, receipt.Seq, receipt.Seq
+	b.trackAcked(e.ID, receipt.Seq)
 	e.OpeningsBefore = len(w.sim.history.Openings)
 	w.sessionToken = crm.SessionToken{Timeline: b.position.Timeline, Rev: b.position.Rev, Node: b.id, Seq: receipt.Seq}
 	w.recordNumbers(b, e)
