@@ -11,8 +11,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
 
-// maskedText stands for another person in an export.
-const maskedText = "(third party)"
+// The placeholders of an export.
+const (
+	maskedText    = "(third party)"             // another person
+	uncertainText = "(uncertain text left out)" // a part of the person's email that someone else may have written
+)
 
 // A Viewer is what the caller may see. A store.Reader implements it.
 type Viewer interface {
@@ -21,7 +24,7 @@ type Viewer interface {
 }
 
 // Export returns the person's own records, and the passages of other records that certainly mention them or are attributed
-// to them. It masks the names and contact details of other people.
+// to them. It has an uncertain passage only if that is selected. It masks the names and contact details of other people.
 func (d *Data) Export(caller Viewer) (disclosure.Export, error) {
 	out := disclosure.Export{Records: []disclosure.ExportedRecord{}, AccessedBy: []disclosure.AccessSummary{}}
 	for _, i := range d.Items {
@@ -65,8 +68,12 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.E
 		add(f, i.Text(field.Recipients), false)
 	}
 	for _, m := range i.Matches {
-		if (m.Applies() || m.Reason == disclosure.Unbounded) && !e.System && !isWhole && e.FieldByID(m.cell) != nil {
+		switch {
+		case e.System || isWhole || e.FieldByID(m.cell) == nil:
+		case m.Applies():
 			add(m.Field, m.Sentence(), m.Earlier)
+		case m.Reason == disclosure.Unbounded:
+			add(m.Field, uncertainText, m.Earlier)
 		}
 	}
 	printed, err := d.printedDetails(i, caller.Schema())

@@ -283,8 +283,8 @@ func TestErase_FindsAForwardWhoseOriginalWasNeverStored(t *testing.T) {
 		tm.must(err)
 		export, err := data.Export(v.View.(*store.Reader))
 		tm.must(err)
-		if got := fmt.Sprint(export.Records); !strings.Contains(got, "My back") || !strings.Contains(got, "My knee") || strings.Contains(got, "See this") {
-			t.Errorf("got the export %s, want her texts without the remark above them", got)
+		if got := fmt.Sprint(export.Records); !strings.Contains(got, "My back") || strings.Contains(got, "My knee") || strings.Contains(got, "See this") {
+			t.Errorf("got the export %s, want only the text that is certainly hers", got)
 		}
 	})
 	for _, s := range tm.plan(person, nil).Steps {
@@ -491,4 +491,32 @@ func TestExport_HasOnlyHerMentionsInEmailToAThirdParty(t *testing.T) {
 	}
 	tm.erase("ann@acme.example")
 	tm.want(map[string]string{"activity/maker.body": ""})
+}
+
+func TestExport_HasUncertainTextOnlyIfSelected(t *testing.T) {
+	tm := newCompany(t)
+	const received, hers = at + "kind=email direction=in case=1 ", "Hello\n\nMy asthma is worse.\n\nPlease hurry."
+	tm.create("case/1 subject=Cooler contact=ann", "activity/hers"+received+"sender=ann@acme.example contact=ann",
+		"activity/reply"+received+"sender=joann@acme.example contact=joann")
+	tm.setBody("activity/hers", hers)
+	tm.setBody("activity/reply", "See below.\n\nFrom: Ann Torvik\nSent: Monday\nSubject: Cooler\n\n"+hers+"\n\nPS I am dismissing her")
+	got := tm.export("ann@acme.example")
+	if strings.Contains(got, "dismissing") || !strings.Contains(got, "uncertain") || strings.Count(got, "My asthma") != 2 {
+		t.Errorf("got the export %s, want her email and its quote, and a placeholder for the postscript", got)
+	}
+	person, selected := tm.identify("ann@acme.example"), map[string]bool{}
+	for _, s := range tm.plan(person, nil).Steps {
+		for _, m := range s.Matches {
+			selected[privacy.SelectionKey(m.ID)] = true
+		}
+	}
+	tm.view(func(v privacy.Records) {
+		data, err := person.Search(v, privacy.SearchOptions{Selected: selected})
+		tm.must(err)
+		export, err := data.Export(v.View.(*store.Reader))
+		tm.must(err)
+		if got := fmt.Sprint(export.Records); !strings.Contains(got, "dismissing") || strings.Contains(got, "uncertain") {
+			t.Errorf("got the export %s, want the selected text instead of its placeholder", got)
+		}
+	})
 }

@@ -86,6 +86,9 @@ text can describe people in other ways.`,
 		if export.Withheld > 0 {
 			c.Note("Left out %s that your roles may not read. Ask an administrator for the full export.", cli.FormatCount(export.Withheld, "record"))
 		}
+		if len(selected) == 0 {
+			c.Note("Uncertain matches are left out. To add some, pass their IDs from the preview of an erasure to --select.")
+		}
 		if path != "" {
 			if err := writeExport(c, path, export); err != nil {
 				return cli.LocalError("write export", path, err)

@@ -149,7 +149,7 @@ function PersonSearch() {
             {download.isSuccess && (
               <Text size="sm">
                 {i18n.t(
-                  "Other contacts and leads are masked. Review the file before you send it, because notes may describe people in other ways. For encrypted fields, it shows only that a value exists.",
+                  "Other contacts and leads are masked. Review the file before you send it, because notes may describe people in other ways. For encrypted fields, it shows only that a value exists. Uncertain matches are left out unless you select them in the preview of an erasure.",
                 )}
               </Text>
             )}
