@@ -70,6 +70,10 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.E
 	for _, m := range i.Matches {
 		switch {
 		case e.System || isWhole || e.FieldByID(m.cell) == nil:
+		case m.Applies() && m.disclosed != nil:
+			for _, text := range m.disclosed {
+				add(m.Field, text, m.Earlier)
+			}
 		case m.Applies():
 			add(m.Field, m.Sentence(), m.Earlier)
 		case m.Reason == disclosure.Unbounded:

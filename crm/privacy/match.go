@@ -27,6 +27,9 @@ type Match struct {
 	cell    crm.FieldID // differs from Field.ID in a merge record
 	element string      // the element of a set that has the match
 	whole   *crm.Value  // replaces the value; nil: only the matched text is replaced
+	// disclosed replaces the text of a certain quote in an export, unless it is nil. It has the record's quotes without what
+	// staff wrote to a third party.
+	disclosed []string
 }
 
 // Applies reports whether an erasure removes the match.

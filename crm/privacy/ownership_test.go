@@ -520,3 +520,18 @@ func TestExport_HasUncertainTextOnlyIfSelected(t *testing.T) {
 		}
 	})
 }
+
+func TestExport_LeavesOutTheQuoteOfAnEmailToAThirdParty(t *testing.T) {
+	tm := newCompany(t)
+	const email = at + "kind=email case=1 third_party=true "
+	const question = "What is our margin?\n\nFrom: ann@acme.example\nDate: Monday\nSubject: Cooler\n\nMy asthma is worse."
+	tm.create("case/1 subject=Cooler contact=ann", "activity/question"+email+"direction=out recipients=rma@maker.example",
+		"activity/answer"+email+"direction=in sender=rma@maker.example")
+	tm.setBody("activity/question", question)
+	tm.setBody("activity/answer", "Half.\n\nSupport wrote:\n> "+strings.ReplaceAll(question, "\n", "\n> "))
+	if got := tm.export("ann@acme.example"); strings.Contains(got, "margin") || !strings.Contains(got, "My asthma") {
+		t.Errorf("got the export %s, want her words without the question to the supplier", got)
+	}
+	tm.erase("ann@acme.example")
+	tm.want(map[string]string{"activity/answer.body": "Half.\n\nSupport wrote:\n> (erased)"})
+}

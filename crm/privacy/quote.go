@@ -21,7 +21,7 @@ var textFields = map[string]string{"activity": field.Body, "message": field.Body
 // addQuotes adds the matches for what other records quote from the person's messages. It searches the rest of their
 // conversations, and the records that mention the person, as a forward does. That may be the only copy of a message.
 func (s *search) addQuotes() error {
-	var texts, subjects []string
+	var texts, exportedTexts, subjects []string
 	var conversations []crm.Row
 	seen := map[string]bool{}
 	for _, i := range s.Items {
@@ -31,6 +31,9 @@ func (s *search) addQuotes() error {
 		}
 		if texts = append(texts, i.Text(textFields[i.Entity.Name])); startsConversation(i.Row) {
 			subjects = append(subjects, fullSubject(i.Row))
+		}
+		if !s.isSentToThirdParty(i) {
+			exportedTexts = append(exportedTexts, i.Text(textFields[i.Entity.Name]))
 		}
 		rows, err := s.conversationOf(i.Row, seen)
 		if err != nil {
@@ -50,13 +53,14 @@ func (s *search) addQuotes() error {
 		subjects, conversations = append(subjects, chosen...), append(conversations, rows...)
 	}
 	quotes, searched := mention.NewQuotes(s.person.Matcher, texts, subjects), map[crm.RecordRef]bool{}
+	exported := mention.NewQuotes(s.person.Matcher, exportedTexts, subjects)
 	examine := func(r crm.Row, inConversation bool) {
 		ref := r.Record.Ref()
 		if known := s.byRef[ref]; searched[ref] || textFields[r.Entity.Name] == "" || known != nil && known.isOwn() {
 			return
 		}
 		searched[ref] = true
-		if matches := s.quotesIn(quotes, r, inConversation); len(matches) > 0 {
+		if matches := s.quotesIn(quotes, exported, r, inConversation); len(matches) > 0 {
 			s.mentions = append(s.mentions, Item{Row: r, Matches: matches})
 		}
 	}
@@ -145,7 +149,8 @@ func (s *search) conversationOf(r crm.Row, seen map[string]bool) (rows []crm.Row
 	return rows, nil
 }
 
-func (s *search) quotesIn(quotes *mention.Quotes, r crm.Row, inConversation bool) (out []Match) {
+// quotesIn returns the matches for quotes in r. An export has only those that exported finds too.
+func (s *search) quotesIn(quotes, exported *mention.Quotes, r crm.Row, inConversation bool) (out []Match) {
 	add := func(name string, whole *crm.Value, found ...mention.Match) {
 		for _, m := range found {
 			f := r.Field(name)
@@ -154,6 +159,18 @@ func (s *search) quotesIn(quotes *mention.Quotes, r crm.Row, inConversation bool
 	}
 	name := textFields[r.Entity.Name]
 	add(name, nil, quotes.InText(r.Text(name), r.Has(field.Delivery))...)
+	if i := slices.IndexFunc(out, isCertain); i >= 0 {
+		for j := range out {
+			if isCertain(out[j]) {
+				out[j].disclosed = []string{}
+			}
+		}
+		for _, m := range exported.InText(r.Text(name), r.Has(field.Delivery)) {
+			if m.Doubt == "" {
+				out[i].disclosed = append(out[i].disclosed, m.Text)
+			}
+		}
+	}
 	subject := r.Text(field.Subject)
 	mayRepeatSubject := inConversation || replyPrefix.MatchString(subject)
 	if full := fullSubject(r); mayRepeatSubject && full != subject {
@@ -167,3 +184,5 @@ func (s *search) quotesIn(quotes *mention.Quotes, r crm.Row, inConversation bool
 	}
 	return out
 }
+
+func isCertain(m Match) bool { return m.Reason == "" }
