@@ -535,3 +535,24 @@ func TestExport_LeavesOutTheQuoteOfAnEmailToAThirdParty(t *testing.T) {
 	tm.erase("ann@acme.example")
 	tm.want(map[string]string{"activity/answer.body": "Half.\n\nSupport wrote:\n> (erased)"})
 }
+
+func TestErase_RemovesHerWordsFromTheHeldEmailsOfOthers(t *testing.T) {
+	tm := newCompany(t)
+	const received, reply = at + "kind=email direction=in case=1 ", " sender=joann@acme.example subject=RE:~Asthma"
+	tm.create("case/1 subject=Asthma contact=ann", "activity/reply"+received+"contact=joann"+reply,
+		"activity/hers"+received+"sender=ann@acme.example contact=ann subject=Asthma body=I~wheeze",
+		"held_email/stored activity=reply sender=list@acme.example subject=RE:~Asthma", "held_email/copy preview=>~I~wheeze"+reply,
+		"held_email/unknown sender=bo@y.example subject=Re:~Asthma", "held_email/unrelated sender=bo@y.example subject=Asthma")
+	var offered []crm.RecordID
+	for _, s := range tm.plan(tm.identify("ann@acme.example"), nil).Steps {
+		if s.Entity.Name == "held_email" && s.Outcome == privacy.Unchanged {
+			offered = append(offered, s.Record.ID)
+		}
+	}
+	if !slices.Equal(offered, []crm.RecordID{idOf("held_email/unknown")}) {
+		t.Errorf("got uncertain matches in %v, want one in the reply that was not stored", offered)
+	}
+	tm.erase("ann@acme.example")
+	tm.want(map[string]string{"held_email/stored.subject": "RE: (erased)", "held_email/copy.subject": "RE: (erased)",
+		"held_email/copy.preview": "> (erased)", "held_email/unknown.subject": "Re: Asthma", "held_email/unrelated.subject": "Asthma"})
+}

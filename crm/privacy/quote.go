@@ -16,7 +16,8 @@ import (
 var replyPrefix = regexp.MustCompile(`^(\[[^\]]*\] *)?\pL{1,4}[ \x{a0}]?:`)
 
 // textFields are the fields that hold the plain text of a message, by entity.
-var textFields = map[string]string{"activity": field.Body, "message": field.Body, "case": field.Description}
+var textFields = map[string]string{"activity": field.Body, "message": field.Body, "case": field.Description,
+	"held_email": field.Preview}
 
 // addQuotes adds the matches for what other records quote from the person's messages. It searches the rest of their
 // conversations, and the records that mention the person, as a forward does. That may be the only copy of a message.
@@ -73,11 +74,46 @@ func (s *search) addQuotes() error {
 		if err != nil {
 			return err
 		}
-		for _, r := range slices.Concat(rows, cases) {
+		for _, r := range slices.Concat(rows, cases, s.heldCopiesOf(rows)) {
 			examine(r, i == 0)
 		}
 	}
+	for _, r := range s.held {
+		if ref := r.Record.Ref(); !searched[ref] && s.byRef[ref] == nil && !r.Has(field.Activity) {
+			s.offerHeldSubject(quotes, r)
+		}
+	}
 	return nil
+}
+
+// heldCopiesOf returns the held emails that stand for the activities among rows. One from a second mailbox has no link.
+func (s *search) heldCopiesOf(rows []crm.Row) (copies []crm.Row) {
+	summary := func(r crm.Row) [2]string { return [2]string{r.Text(field.Sender), r.Text(field.Subject)} }
+	ids, summaries := map[crm.RecordID]bool{}, map[[2]string]bool{}
+	for _, r := range rows {
+		if r.Entity.Name == "activity" {
+			ids[r.Record.ID], summaries[summary(r)] = true, true
+		}
+	}
+	for _, r := range s.held {
+		if ids[r.Link(field.Activity)] || !r.Has(field.Activity) && summaries[summary(r)] {
+			copies = append(copies, r)
+		}
+	}
+	return copies
+}
+
+// offerHeldSubject adds an uncertain match if a reply or a forward that was not stored has one of the person's subjects.
+// Nothing shows which conversation it belongs to.
+func (s *search) offerHeldSubject(quotes *mention.Quotes, r crm.Row) {
+	f, subject := r.Field(field.Subject), r.Text(field.Subject)
+	if !replyPrefix.MatchString(subject) {
+		return
+	}
+	for _, found := range quotes.InSubject(subject) {
+		m := s.newMatch(r, Match{Match: found, Field: f, Reason: disclosure.Ambiguous, cell: f.ID})
+		s.mentions = append(s.mentions, Item{Row: r, Matches: []Match{m}})
+	}
 }
 
 // casesOf returns the cases that may have copied their subject from the activities among rows. An email to two mailboxes

@@ -98,6 +98,7 @@ type search struct {
 	*Data
 	mentions []Item                            // records with matches, whose relation is not known yet
 	attached map[crm.RecordRef][]crm.RecordRef // files and bookmarks, by the record that they are attached to
+	held     []crm.Row                         // all held emails
 }
 
 // add returns the item for a record, and adds it if there is none.
@@ -142,6 +143,7 @@ func (s *search) examine(r crm.Row) error {
 	case "activity":
 		return s.examineActivity(r)
 	case "held_email":
+		s.held = append(s.held, r)
 		if m, ok := s.person.Matcher.Value(r.Value(field.Sender)); ok && m.Doubt == "" {
 			s.add(r, disclosure.Related)
 		} else if ok {
