@@ -556,3 +556,15 @@ func TestErase_RemovesHerWordsFromTheHeldEmailsOfOthers(t *testing.T) {
 	tm.want(map[string]string{"held_email/stored.subject": "RE: (erased)", "held_email/copy.subject": "RE: (erased)",
 		"held_email/copy.preview": "> (erased)", "held_email/unknown.subject": "Re: Asthma", "held_email/unrelated.subject": "Asthma"})
 }
+
+func TestErase_DoesNotTakeAPlaceholderForAQuote(t *testing.T) {
+	tm := newCompany(t)
+	const received = at + "kind=email direction=in case=1 body=>~(erased) "
+	tm.create("case/1 subject=Cooler contact=ann", "activity/hers"+received+"sender=ann@acme.example contact=ann",
+		"activity/other"+received+"sender=joann@acme.example contact=joann")
+	for _, s := range tm.plan(tm.identify("ann@acme.example"), nil).Steps {
+		if s.Record.ID == idOf("activity/other") {
+			t.Errorf("got the matches %+v in what an earlier erasure left", s.Matches)
+		}
+	}
+}

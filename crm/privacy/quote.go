@@ -194,7 +194,7 @@ func (s *search) quotesIn(quotes, exported *mention.Quotes, r crm.Row, inConvers
 		}
 	}
 	name := textFields[r.Entity.Name]
-	add(name, nil, quotes.InText(r.Text(name), r.Has(field.Delivery))...)
+	add(name, nil, slices.DeleteFunc(quotes.InText(r.Text(name), r.Has(field.Delivery)), isPlaceholder)...)
 	if i := slices.IndexFunc(out, isCertain); i >= 0 {
 		for j := range out {
 			if isCertain(out[j]) {
@@ -222,3 +222,8 @@ func (s *search) quotesIn(quotes, exported *mention.Quotes, r crm.Row, inConvers
 }
 
 func isCertain(m Match) bool { return m.Reason == "" }
+
+// isPlaceholder reports whether a passage has nothing but what earlier erasures left.
+func isPlaceholder(m mention.Match) bool {
+	return strings.Trim(strings.ReplaceAll(m.Text, crm.ErasedText, ""), "> \t\r\n") == ""
+}
