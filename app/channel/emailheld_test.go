@@ -351,6 +351,9 @@ func TestEmail_AnswerToAnErasedEmailOfOursLosesItsQuote(t *testing.T) {
 	e.appendAt("INBOX", time.Time{}, "From: "+maker, "Subject: Parts", cites, "", "Come quickly\r\n\r\nOn 2 Jan 2027, Rui wrote:\r\n> My asthma")
 	e.one("case", `subject == "Parts" && description == "Come quickly" && status == "new"`)
 	e.WantColumn(t, "activity", fmt.Sprintf("sender == %q", maker), "body", "Come quickly")
+	if got := e.one("activity", fmt.Sprintf("sender == %q", maker)); strings.Contains(got.Text("delivery_note"), "Its files") {
+		t.Errorf("got %s, want no warning about files", got.Fields)
+	}
 }
 
 func TestEmail_ErasedPersonIsRecognizedByAddress(t *testing.T) {
@@ -403,6 +406,9 @@ func TestEmail_ForwardOfAnErasedEmailKeepsItsOwnFiles(t *testing.T) {
 	got := e.one("activity", `sender == "bo@bolt.test"`)
 	if !strings.Contains(got.Text("delivery_note"), "(answer.eml)") || strings.Contains(got.Text("body"), "sthma") {
 		t.Errorf("got %s, want a note that names answer.eml, and no quote", got.Fields)
+	}
+	if note := got.Text("delivery_note"); !strings.Contains(note, "files may be the erased person's") {
+		t.Errorf("got the note %q, want a warning about the file that was kept", note)
 	}
 }
 

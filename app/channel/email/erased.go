@@ -130,6 +130,8 @@ const (
 	noteQuote   = "It quotes an erased email. The quote is only on the mail server."
 	noteAnswers = "It quotes an erased email. The quote is only on the mail server, and answers in or below it may be missing."
 	noteFiles   = "It quotes an erased email. The quote, any answers in it, and some files (%s) are only on the mail server."
+	// noteKeptFiles follows one of the others. Equal content would not show whose a file is: the person may have passed it on.
+	noteKeptFiles = "Its files may be the erased person's, so check them and delete those that are."
 )
 
 // reportQuote returns the note of a message that has lost its quotes. If what it lost may be the author's own, it also
@@ -143,6 +145,9 @@ func (p *plan) reportQuote() string {
 	if len(m.lostFiles) > 0 {
 		note = fmt.Sprintf(noteFiles, strings.Join(m.lostFiles, ", "))
 		reasons = append(reasons, "attachments that may repeat an erased email were left out")
+	}
+	if len(m.Attachments)+len(m.Images) > 0 {
+		note += " " + noteKeptFiles
 	}
 	if len(reasons) > 0 {
 		reason := strings.Join(reasons, "; ") + "; compare it with the original on the mail server"
