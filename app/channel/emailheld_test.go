@@ -88,21 +88,32 @@ func TestHeldEmail_NamesTheRequiredField(t *testing.T) {
 	e := newEmailTest(t, "")
 	define := func(members string) {
 		var spec schemadiff.Spec
-		must(t, json.Unmarshal([]byte(`{"entities": [{"name": "case", "fields": [{"name": "detail", `+members+`}]}]}`), &spec))
+		must(t, json.Unmarshal([]byte(`{"entities": [{"name": "case", "fields": [{"name": "type", `+members+`}]}]}`), &spec))
 		e.wantCode("")(e.Client.Schema().Apply(t.Context(), spec, false))
 	}
-	define(`"kind": "text"`)
 	define(`"required": true`)
 	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
 	e.deliver(heldBox, "rui@acme.test", "Leak")
-	const want = "the required field detail has no value; " +
+	const want = "the required field type has no value; " +
 		"ask an administrator to give it a default or make it optional; then accept the email"
 	if got := e.one("held_email", `reason == "rejected"`); got.Text("description") != want {
 		t.Errorf("got %s, want the description %q", got.Fields, want)
 	}
 	define(`"default": "unknown"`)
 	e.acceptHeld(e.Client, `reason == "rejected"`, "stored")
-	e.WantColumn(t, "case", "", "detail", "unknown")
+	e.WantColumn(t, "case", "", "type", "unknown")
+}
+
+func TestEmail_RequiredCustomFieldDoesNotStopACase(t *testing.T) {
+	e := newEmailTest(t, "")
+	var spec schemadiff.Spec
+	const text = `{"entities": [{"name": "case", "fields": [{"name": "detail", "kind": "text", "required": true}]}]}`
+	must(t, json.Unmarshal([]byte(text), &spec))
+	e.wantCode("")(e.Client.Schema().Apply(t.Context(), spec, false))
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+	e.deliver(heldBox, "rui@acme.test", "Leak")
+	e.awaitSync(heldBox, 1, 0, 0)
+	e.Patch(t, "case", e.one("case", "detail == null").ID, api.Fields{"subject": "Leak in the roof"})
 }
 
 func TestHeldEmail_ErasedEmailStaysErased(t *testing.T) {

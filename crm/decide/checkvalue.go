@@ -11,7 +11,7 @@ func (d *decider) checkField(t touchedField) error {
 	v := r.Value(t.field.ID)
 	if v.IsNull() {
 		if t.field.Required && !d.mayStayEmpty(r.Entity, t.field) {
-			return reject(crm.CodeRequired, t.field.Name, "the field must not be empty")
+			return d.checkMissingValue(t.field)
 		}
 		if d.identifiesPerson(r, t.field) {
 			if err := d.Schema().EntityByID(r.Entity).CheckPerson(r.Value); err != nil {
@@ -29,6 +29,17 @@ func (d *decider) checkField(t touchedField) error {
 		return d.checkLink(r, t.field, v.Link())
 	}
 	return nil
+}
+
+// checkMissingValue rejects the edit for an empty required field, unless it is a custom field and the edit records an
+// email, a call or a form submission. A customer's message must not be refused for a value that nobody asked them for.
+func (d *decider) checkMissingValue(f *crm.Field) error {
+	if f.ID >= crm.FirstCustomField {
+		if _, isInbound, err := d.env.Business.InboundSite(&Draft{d}); isInbound || err != nil {
+			return err
+		}
+	}
+	return reject(crm.CodeRequired, f.Name, "the field must not be empty")
 }
 
 func (d *decider) checkUnique(r *crm.Record, f *crm.Field, v crm.Value) error {
