@@ -254,7 +254,7 @@ func (m *permissionMatrix) newMarkedField(e *crm.Entity, f *crm.Field) *markedFi
 			v.value = "0." + number + "1" // reports drop a trailing zero
 		}
 	case crm.Date, crm.Instant:
-		v.marker = time.Date(2200, 1, n, 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
+		v.marker = time.Date(2200, 1, m.valueCount, 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
 		if v.value = v.marker; f.Kind == crm.Instant {
 			v.value = v.marker + "T08:00:00Z"
 		}
