@@ -142,21 +142,23 @@ func TestRelay_ServesNearbyBranch(t *testing.T) {
 	must(t, relay.Start())
 	must(t, relay.AwaitReady(ctx))
 	awaitUpstream(ctx, t, relay, far.Addr())
-	// A restarted branch uses the relay without waiting for it to be stable for minutes. The WAN to the master
-	// is cut during the restart, so that the result does not depend on which node responds first on a busy
-	// machine. The relay must catch up first: if it were behind the branch, the branch would wait for the WAN.
-	must(t, b.process.Stop())
+	// A restarted branch uses the relay without waiting for it to be stable for minutes. The master is down during the
+	// restart, so that the result does not depend on which node responds first on a busy machine. Both must be at the
+	// same revision, because that is the only one that a relay can verify without the masters.
+	b.stop()
+	b.awaitCommitted(ctx, t)
 	client, err = relay.Client()
 	must(t, err)
-	must(t, awaitRev(ctx, client, headOf(ctx, t, &Cluster{Masters: c.Masters})))
-	must(t, far.SetFaults(cutLink))
-	far.Reset()
+	head := headOf(ctx, t, &Cluster{Masters: c.Masters})
+	must(t, awaitRev(ctx, client, head))
+	must(t, awaitRev(ctx, b.client, head))
+	must(t, c.Masters[0].Kill())
+	must(t, b.process.Stop())
 	must(t, b.process.Start())
 	must(t, b.process.AwaitReady(ctx))
 	awaitUpstream(ctx, t, b.process, relay.syncAddr)
-	must(t, far.SetFaults(farLink))
-	b.awaitEdits(ctx, t, 20)
-	b.stop()
+	must(t, c.Masters[0].Start())
+	must(t, c.Masters[0].AwaitReady(ctx))
 	verify(ctx, t, c, b.writer, 1)
 }
 
