@@ -17,10 +17,13 @@ func TestReapply(t *testing.T) {
 	withFixture(t, func(s fixture) {
 		// The second edit has as many ops as a mutation can hold, and the third will fail again.
 		large := strings.Repeat(" ; edit contact/ana points+=1", crm.MaxOps)[3:]
-		s.do("cluster masters=1 branches=lisbon", "cut lisbon",
+		s.do("cluster masters=1 branches=lisbon",
+			"do hq create account/local name=Local territory=lisbon ; create contact/rui last_name=Melo account=local",
+			"converge", "cut lisbon",
 			"create hq account/first name=First external_id=A1 territory=key-accounts",
 			"create hq contact/first last_name=First external_id=C1 account=first",
-			"do lisbon create account/second name=Second territory=lisbon ; create order/one account=second order_date=2000-01-01 ; create contact/ana last_name=Reis account=second external_id=C1",
+			"do lisbon create account/second name=Second territory=lisbon ; create order/one account=second order_date=2000-01-01 ; "+
+				"create contact/ana last_name=Reis account=second ; edit contact/rui external_id=C1",
 			"do lisbon "+large,
 			"do lisbon edit contact/ana title=Buyer ; edit account/second external_id=A1",
 			"edit lisbon order/one description=rush",
