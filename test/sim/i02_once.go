@@ -33,6 +33,9 @@ func takesEffectOnce(h *History) error {
 const counterField crm.FieldID = 38
 
 func (s *Snapshot) checkCounters(t *Timeline) error {
+	if len(s.Base) == 0 { // a base that has not bootstrapped is on no timeline
+		return nil
+	}
 	counters := t.expectedCounters(s.Rev)
 	for _, r := range s.Base {
 		if r.Entity != catalog.Contact {
