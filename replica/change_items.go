@@ -94,8 +94,8 @@ func (c *change) writeItem(it *syncproto.Item) error {
 	if err := c.tx.Put(updated); err != nil || old == nil || c.losses == nil {
 		return err
 	}
-	// A timeline switch keeps no history. The resent territories were dropped with theirs, but old may be in a
-	// territory that the site does not have in the new timeline, and its values may never have existed there.
+	// A timeline switch keeps no history. The resent territories were dropped with their history, but old may be
+	// in a territory that the site does not have in the new timeline, and its values may never have existed there.
 	return c.tx.EraseHistory(updated)
 }
 

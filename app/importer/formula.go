@@ -20,8 +20,8 @@ func isPhoneNumber(s string) bool {
 	return len(s) > 1 && s[0] == '+' && strings.Trim(s[1:], "0123456789 ") == ""
 }
 
-// EscapeFormula prefixes a quote to text that a spreadsheet might treat as a formula, also where it might split
-// the cell. An import of an export removes the quotes.
+// EscapeFormula prefixes a quote to text that a spreadsheet might treat as a formula, including text after a
+// separator at which it might split the cell. An import of an export removes the quotes.
 func EscapeFormula(s string, k crm.Kind) string {
 	s = csvcell.EscapeInner(s)
 	if !needsEscaping(s) || k == crm.Phone && isPhoneNumber(s) {

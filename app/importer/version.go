@@ -86,7 +86,7 @@ func (d *draft) exportedAt() int64 {
 }
 
 // replacesLaterEdit reports whether a value in a Tradepost export would replace an edit that was made since. Users may
-// correct a file that they have imported, so their own edits are replaced by a value that the field has not had since.
+// correct a file that they have imported, so their own edits count only if the field has had that value since the export.
 func (d *draft) replacesLaterEdit(actor string, rec *existingRecord, f *crm.Field, v crm.Value) bool {
 	for state, history := rec.Record, rec.history; ; state, history = state.BeforeLastChange(history[0]), history[1:] {
 		cell := state.Cell(f.ID)

@@ -130,7 +130,8 @@ const (
 	noteQuote   = "It quotes an erased email. The quote is only on the mail server."
 	noteAnswers = "It quotes an erased email. The quote is only on the mail server, and answers in or below it may be missing."
 	noteFiles   = "It quotes an erased email. The quote, any answers in it, and some files (%s) are only on the mail server."
-	// noteKeptFiles follows one of the others. Equal content would not show whose a file is: the person may have passed it on.
+	// noteKeptFiles is appended to one of the other notes. Comparing content would not show who owns a file,
+	// because the person may only have forwarded it.
 	noteKeptFiles = "Its files may be the erased person's, so check them and delete those that are."
 )
 

@@ -76,8 +76,8 @@ function StatusWarnings() {
   return <Suspense>{status && (hasProblems || differingTime) && <Problems status={status} />}</Suspense>;
 }
 
-// useLiveUpdates keeps displayed data up to date, until the organization moves. It pauses while the session has ended,
-// and then refetches everything, because changes were missed.
+// useLiveUpdates keeps displayed data up to date, until the organization moves. It pauses when the session ends.
+// After the next sign-in it refetches everything, because changes were missed.
 function useLiveUpdates(sessionEnded: boolean) {
   const moved = hasMoved(useStatus().error);
   useEffect(() => {

@@ -90,8 +90,8 @@ interface RemovalProps {
   onTarget: (id: string | null) => void;
 }
 
-// Removal shows what uses a stage or pipeline, and asks where to move its opportunities. It also asks for an empty
-// stage, which an offline branch may have used.
+// Removal shows what uses a stage or pipeline, and asks where to move its opportunities. It asks even if a stage
+// is empty, because an offline branch may have used it.
 function Removal({ item, candidates, target, onTarget }: RemovalProps) {
   const name = settingName(item.name);
   const used = useQuery({

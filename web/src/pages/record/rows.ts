@@ -176,7 +176,7 @@ const isNumber = (cell = "") => isQuantity(cell.replace(/\p{Sc}/gu, "").trim());
 const hasValue = (row: Record<string, string>) => Object.values(row).some(Boolean);
 
 // hasBlankDescriptions reports whether the first of the columns is empty and stands for descriptions rather than
-// quantities. Without a known heading, that takes two more columns that can be the quantity and the price.
+// quantities. Without a known heading, it requires two more columns that can be the quantity and the price.
 function hasBlankDescriptions(rows: string[][], heading = ""): boolean {
   if (rows.some((cells) => cells[0]) || /^(qt|quant|cant|množ)/i.test(heading)) return false;
   if (/^(desc|popis)/i.test(heading)) return true;
@@ -187,7 +187,7 @@ function hasBlankDescriptions(rows: string[][], heading = ""): boolean {
 // parsePastedRows parses rows copied from a spreadsheet. The first cell of a row names the product. Any text
 // before the first number is the description. The numbers are quantity, price, discount and tax rate, in that order.
 // An invalid number stays in its column for the user to correct. A first row that has text above a number, and no
-// number itself, is a header. Only the header and empty rows are left out: a row whose values fit no field has them as
+// number itself, is a header. Only the header and empty rows are left out. If a row's values fit no field, they become
 // its description. It returns undefined if the text is a single cell.
 export function parsePastedRows(text: string): Record<string, string>[] | undefined {
   const rows = text.replace(/\r\n?/g, "\n").replace(/\n+$/, "").split("\n");
