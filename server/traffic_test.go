@@ -210,7 +210,9 @@ func TestTraffic_BusyCluster(t *testing.T) {
 				receivedAfter, sentAfter := branch.TrafficTotal()
 				sizes = append(sizes, receivedAfter+sentAfter-received-sent)
 			}
-			return median(sizes)
+			// More than half of the samples can include other traffic, such as the relay's own heartbeats and the
+			// branch's attempts to reach the master at random times. So take the lower quartile, not the median.
+			return slices.Sorted(slices.Values(sizes))[len(sizes)/4]
 		}
 		levels := []crm.Level{crm.Session, crm.Bounded, crm.Leader}
 		if testing.Short() {
