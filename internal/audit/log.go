@@ -26,6 +26,7 @@ const (
 	MaxFlushDelay      = time.Minute     // how long Add keeps accepting entries while disk writes fail
 	CheckpointEvery    = 5 * time.Minute // interval between checkpoints; none is signed without new entries
 	defaultSegmentSize = 16 << 20        // bytes
+	maxEntries         = 1 << 15         // entries per segment; Open reads the last one, at about 10 µs per entry
 	maxRecordIDs       = 1 << 18         // distinct records per segment, about 20 MB of memory
 	maxTemplates       = 1 << 14         // distinct entry templates per segment; invalid requests can create many
 	maxUnflushedBytes  = 64 << 20        // buffered bytes above which new entries are rejected
@@ -57,6 +58,7 @@ type Log struct {
 	tree           tree
 	activityEnd    int64 // see HasActivity
 	packer         *packer
+	segmentStart   int64     // number of the first entry of the active segment
 	batch          []byte    // entries encoded since the last flush; empty if none
 	unflushedBytes int       // size of the entries that are not durable yet
 	unflushedSince time.Time // arrival time of the oldest unflushed entry; zero if none
@@ -146,7 +148,8 @@ func (l *Log) resume() (truncated int, err error) {
 	}
 	var emptySegments []string
 	for ; len(segmentStarts) > 0 && l.files == nil; segmentStarts = segmentStarts[:len(segmentStarts)-1] {
-		path := filepath.Join(l.cfg.Dir, segmentName(segmentStarts[len(segmentStarts)-1]))
+		l.segmentStart = segmentStarts[len(segmentStarts)-1]
+		path := filepath.Join(l.cfg.Dir, segmentName(l.segmentStart))
 		s, remaining, err := replay(path)
 		if err != nil {
 			return 0, err
@@ -159,7 +162,7 @@ func (l *Log) resume() (truncated int, err error) {
 		l.files = []*appendFile{{path: path, size: s.bytesRead, dirSynced: true}}
 	}
 	if l.files == nil {
-		l.files, l.packer = []*appendFile{l.newSegmentFile()}, newPacker()
+		l.startSegment()
 	}
 	l.durableHead = l.tree.head()
 	err = l.resumeCheckpoints()
@@ -214,8 +217,11 @@ func replay(path string) (s *segmentReader, remaining int, err error) {
 	return nil, 0, corruptError(path, err.Error())
 }
 
-func (l *Log) newSegmentFile() *appendFile {
-	return &appendFile{path: filepath.Join(l.cfg.Dir, segmentName(l.tree.size)), pending: segmentHeader(&l.tree)}
+// startSegment makes a new, empty segment the active one.
+func (l *Log) startSegment() {
+	l.segmentStart, l.packer = l.tree.size, newPacker()
+	path := filepath.Join(l.cfg.Dir, segmentName(l.segmentStart))
+	l.files = append(l.files, &appendFile{path: path, pending: segmentHeader(&l.tree)})
 }
 
 // Add appends e, which becomes durable within a second. It fails with CodeUnavailable once disk writes
@@ -358,10 +364,11 @@ func (l *Log) finishBatch() (Head, time.Time) {
 		f.pending = append(f.pending, fillBatchHeader(l.batch)...)
 		l.batch = l.batch[:0]
 	}
-	full := f.size+int64(len(f.pending)) > l.cfg.SegmentSize || len(l.packer.idIndexes) > maxRecordIDs || len(l.packer.templateIndexes) > maxTemplates
+	full := f.size+int64(len(f.pending)) > l.cfg.SegmentSize || l.tree.size-l.segmentStart > maxEntries ||
+		len(l.packer.idIndexes) > maxRecordIDs || len(l.packer.templateIndexes) > maxTemplates
 	if full || l.segmentCorrupt {
-		l.segmentCorrupt = false
-		l.files, l.packer, l.segmentAdded = append(l.files, l.newSegmentFile()), newPacker(), true
+		l.segmentCorrupt, l.segmentAdded = false, true
+		l.startSegment()
 	}
 	return l.tree.head(), time.Now()
 }
@@ -370,7 +377,7 @@ func (l *Log) finishBatch() (Head, time.Time) {
 func (l *Log) endSegment(first int64) error {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
-	l.segmentCorrupt = l.Size() > first && filepath.Base(l.files[len(l.files)-1].path) == segmentName(first)
+	l.segmentCorrupt = l.Size() > first && l.segmentStart == first
 	return l.flush()
 }
 

@@ -182,6 +182,25 @@ func TestLog_Bytes(t *testing.T) {
 	}
 }
 
+// Open reads the last segment, so its length decides how long a node takes to start.
+func TestLog_LimitsEntriesPerSegment(t *testing.T) {
+	signer, _ := newKey(t)
+	dir := t.TempDir()
+	const perRun = 20_000
+	for range 4 {
+		l := mustOpen(t, Config{Dir: dir, Signer: signer})
+		for range perRun {
+			must(t, l.Add(Entry{Time: start, Actor: "ana@example.com", Action: "list"}))
+		}
+		must(t, l.Close())
+		starts, err := listSegments(dir)
+		must(t, err)
+		if got := l.Size() - starts[len(starts)-1]; got > 32_768 {
+			t.Fatalf("the last segment has %d of %d entries", got, l.Size())
+		}
+	}
+}
+
 func TestLog_ManyWriters(t *testing.T) {
 	signer, verifiers := newKey(t)
 	cfg := Config{Dir: t.TempDir(), Signer: signer, SegmentSize: 8 << 10}
