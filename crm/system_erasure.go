@@ -42,8 +42,8 @@ const EntityErasureSearch EntityID = 97
 // ErasureSearchIdentifiers is the only field of [EntityErasureSearch]: encrypted JSON.
 const ErasureSearchIdentifiers FieldID = 16
 
-// EntityErasedEmail represents an email that an erasure has removed or changed, so that replies do not bring it back, or
-// all emails of an erased person's address. It holds only hashes, and only masters have it.
+// EntityErasedEmail represents an email that an erasure has removed or changed, so that replies do not bring it back, all
+// emails of an erased person's address, or the content of an erased file. It holds only hashes, and only masters have it.
 // See docs/internals/design/0062-erasure.md.
 const EntityErasedEmail EntityID = 237
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/emersion/go-imap/v2"
 
+	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -362,9 +363,6 @@ func TestEmail_AnswerToAnErasedEmailOfOursLosesItsQuote(t *testing.T) {
 	e.appendAt("INBOX", time.Time{}, "From: "+maker, "Subject: Parts", cites, "", "Come quickly\r\n\r\nOn 2 Jan 2027, Rui wrote:\r\n> My asthma")
 	e.one("case", `subject == "Parts" && description == "Come quickly" && status == "new"`)
 	e.WantColumn(t, "activity", fmt.Sprintf("sender == %q", maker), "body", "Come quickly")
-	if got := e.one("activity", fmt.Sprintf("sender == %q", maker)); strings.Contains(got.Text("delivery_note"), "Its files") {
-		t.Errorf("got %s, want no warning about files", got.Fields)
-	}
 }
 
 func TestEmail_ErasedPersonIsRecognizedByAddress(t *testing.T) {
@@ -418,9 +416,68 @@ func TestEmail_ForwardOfAnErasedEmailKeepsItsOwnFiles(t *testing.T) {
 	if !strings.Contains(got.Text("delivery_note"), "(answer.eml)") || strings.Contains(got.Text("body"), "sthma") {
 		t.Errorf("got %s, want a note that names answer.eml, and no quote", got.Fields)
 	}
-	if note := got.Text("delivery_note"); !strings.Contains(note, "files may be the erased person's") {
-		t.Errorf("got the note %q, want a warning about the file that was kept", note)
+}
+
+func TestEmail_ForwardDoesNotBringBackAnErasedFile(t *testing.T) {
+	e := newEmailTest(t, "")
+	const rui, bo = "Rui Costa <rui@acme.test>", "bo@bolt.test"
+	const forward = "See below\r\n\r\nFrom: " + rui + "\r\nSent: Monday\r\nSubject: Asthma\r\n\r\nMy asthma\r\nRui"
+	part := func(kind, name, content string) string {
+		return "--b\r\nContent-Type: " + kind + "\r\nContent-Disposition: attachment; filename=\"" + name + "\"\r\n\r\n" + content + "\r\n"
 	}
+	pdf := func(name string) string { return part("application/pdf", name+".pdf", "%PDF "+name) }
+	// Each email also has a file of its own, which comes last.
+	deliver := func(folder, id, from, cites, text, parts string) {
+		e.appendAt(folder, e.App().Now().Add(time.Second), "From: "+from, "Subject: "+id, "Message-ID: <"+id+">", "References: "+cites,
+			"Content-Type: multipart/mixed; boundary=b", "", "--b", "", text, parts+pdf(id)+"--b--")
+	}
+	want := func(id string, wantNote bool, files ...string) {
+		t.Helper()
+		email := e.one("activity", fmt.Sprintf("message_id == %q", id))
+		e.one("file", fmt.Sprintf(`name == "%s.pdf" && sha256 != null`, id))
+		e.WantColumn(t, "file", fmt.Sprintf("record == %q", email.ID), "name", append(files, id+".pdf")...)
+		if note := email.Text("delivery_note"); strings.Contains(note, "an erasure deleted") != wantNote || strings.Contains(note, ".pdf") {
+			t.Errorf("%s: got the note %q, want no file name, and a mention of erased files: %v", id, note, wantNote)
+		}
+	}
+	e.Patch(t, "contact", e.contact, api.Fields{"first_name": "Rui"})
+	must(t, e.mail.Account(heldBox).Create("Junk", nil))
+	deliver("INBOX", "first@x", rui, "", "My asthma", pdf("certificate")+pdf("prices"))
+	deliver("Junk", "held@x", bo, "", forward, pdf("certificate"))
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+	want("first@x", false, "certificate.pdf", "prices.pdf")
+	e.one("held_email", `reason == "junk"`)
+	e.eraseContact()
+
+	e.acceptHeld(e.Client, `reason == "junk"`, "stored")
+	want("held@x", true)
+	original := "From: " + rui + "\r\nSubject: Asthma\r\n\r\nMy asthma"
+	for _, m := range []struct {
+		id, cites, text, parts string
+		wantNote               bool
+		wantFiles              []string
+	}{
+		{"inline@x", "", forward, pdf("certificate"), true, nil},
+		{"renamed@x", "", forward, part("application/pdf", "scan.pdf", "%PDF certificate"), true, nil},
+		{"reply@x", "<first@x>", "Yes\r\n\r\n> My asthma", pdf("certificate"), true, nil},
+		{"attached@x", "", "See this", part("message/rfc822", "a.eml", original) + pdf("certificate"), true, nil},
+		{"untyped@x", "", "See this", part("application/octet-stream", "a.eml", original), false, nil},
+		{"nested@x", "", "See this", part("message/rfc822", "a.eml", "From: "+bo+"\r\n\r\n"+forward), false, nil},
+		{"own@x", "", forward, "", false, nil},
+		{"unrelated@x", "", "Are these current?", pdf("prices"), false, []string{"prices.pdf"}},
+	} {
+		deliver("INBOX", m.id, m.id+".test", m.cites, m.text, m.parts) // one sender would exceed the limit of cases
+		want(m.id, m.wantNote, m.wantFiles...)
+	}
+
+	// A restore erases files by their IDs, and may do so twice.
+	list := "file:" + e.one("file", `name == "own@x.pdf"`).ID
+	e.wantCode("")(privacy.EraseAgain(t.Context(), e.App(), []string{list, list}, nil))
+	deliver("INBOX", "restored@x", "cy@cog.test", "", forward, pdf("own@x"))
+	want("restored@x", true)
+
+	deliver("INBOX", "returned@x", rui, "<first@x>", "Here it is again", pdf("certificate"))
+	want("returned@x", false, "certificate.pdf")
 }
 
 func TestEmail_LongSubjectIsKeptAboveTheBody(t *testing.T) {

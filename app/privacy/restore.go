@@ -32,7 +32,8 @@ const restoredReason = "previously erased, then restored from a backup"
 func EraseAgain(ctx context.Context, a *app.App, lists []string, searches []OpenSearch) (persons int, err error) {
 	for _, list := range lists {
 		x := newEraser(a, a.NewID())
-		var files, absent []string
+		var files []crm.Row
+		var absent []string
 		err := x.read(ctx, func(rd *store.Reader) (err error) {
 			files, absent, err = x.findRestored(rd, list)
 			if err != nil || x.person == nil {
@@ -41,7 +42,7 @@ func EraseAgain(ctx context.Context, a *app.App, lists []string, searches []Open
 			return x.continueSearches(rd, list, searches)
 		})
 		if err == nil && len(files) > 0 {
-			err = x.commit(ctx, x.EraseRecords(files, restoredReason))
+			err = x.eraseFiles(ctx, files)
 		} else if err == nil && x.person != nil {
 			err = x.reopen(ctx, absent)
 			persons++
@@ -75,7 +76,7 @@ func (x *eraser) continueSearches(rd *store.Reader, list string, searches []Open
 
 // findRestored sets the person of a list, or returns its files, unless they are erased already. absent has the person's
 // records that were created after the backup, which a branch or its second copy may bring back.
-func (x *eraser) findRestored(rd *store.Reader, list string) (files, absent []string, err error) {
+func (x *eraser) findRestored(rd *store.Reader, list string) (files []crm.Row, absent []string, err error) {
 	var records []*crm.Record
 	for subject := range strings.SplitSeq(list, ",") {
 		if excluded, ok := strings.CutPrefix(subject, "-"); ok {
@@ -97,7 +98,7 @@ func (x *eraser) findRestored(rd *store.Reader, list string) (files, absent []st
 			}
 		case r == nil || r.Erased():
 		case e.ID == catalog.File:
-			files = append(files, subject)
+			files = append(files, e.Row(r))
 		default:
 			records = append(records, r)
 		}
@@ -117,6 +118,14 @@ func isListed(rd *store.Reader, subject string) (bool, error) {
 		return err == nil, err
 	}
 	return false, nil
+}
+
+func (x *eraser) eraseFiles(ctx context.Context, files []crm.Row) error {
+	var subjects []string
+	for _, f := range files {
+		subjects = append(subjects, f.Subject())
+	}
+	return x.commit(ctx, append(x.FileEdits(files), x.EraseRecords(subjects, restoredReason))...)
 }
 
 func (x *eraser) reopen(ctx context.Context, absent []string) error {

@@ -1,6 +1,8 @@
 package privacy
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"slices"
 	"strings"
 	"time"
@@ -63,6 +65,24 @@ func (x Erasure) AddressEdits(person *mention.Matcher) []crm.Request {
 	return x.fingerprintEdits(all, erasedAddressKey)
 }
 
+// erasedFileKey is like erasedEmailKey for the SHA-256 of a file's content, in hexadecimal.
+func erasedFileKey(sum string) crm.Value {
+	return crm.TextValue(crm.RecordID{}.Derive("erased file " + sum).String())
+}
+
+// FileEdits returns the edits that create a [crm.EntityErasedEmail] for each distinct content among records of files. They
+// must precede the erasure of the files, which removes their hashes.
+func (x Erasure) FileEdits(files []crm.Row) []crm.Request {
+	var all []mention.Fingerprints
+	seen := map[string]bool{}
+	for _, f := range files {
+		if sum := f.Text(field.SHA256); sum != "" && !seen[sum] {
+			seen[sum], all = true, append(all, mention.Fingerprints{Key: sum})
+		}
+	}
+	return x.fingerprintEdits(all, erasedFileKey)
+}
+
 func (x Erasure) fingerprintEdits(all []mention.Fingerprints, hide func(key string) crm.Value) (out []crm.Request) {
 	var groups [][]crm.Op
 	for _, f := range all {
@@ -115,6 +135,16 @@ func ErasedAuthor(v crm.View, author mention.Author) (f mention.Fingerprints, at
 		f = f.WithSubject(author.Subject)
 	}
 	return f, at, nil
+}
+
+// IsErasedFile reports whether the erasure of a person has deleted a file with the content. Others may have the same
+// file, such as a price list. v must be a master's.
+func IsErasedFile(v crm.View, content []byte) (bool, error) {
+	e, sum := v.Schema().EntityByID(crm.EntityErasedEmail), sha256.Sum256(content)
+	for _, err := range v.Having(e, e.FieldByID(crm.ErasedEmailMessageID), erasedFileKey(hex.EncodeToString(sum[:]))) {
+		return err == nil, err
+	}
+	return false, nil
 }
 
 // Omission replaces erased words in a subject. Replies repeat it, and must not tell customers of an erasure.

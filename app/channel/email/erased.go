@@ -130,9 +130,8 @@ const (
 	noteQuote   = "It quotes an erased email. The quote is only on the mail server."
 	noteAnswers = "It quotes an erased email. The quote is only on the mail server, and answers in or below it may be missing."
 	noteFiles   = "It quotes an erased email. The quote, any answers in it, and some files (%s) are only on the mail server."
-	// noteKeptFiles is appended to one of the other notes. Comparing content would not show who owns a file,
-	// because the person may only have forwarded it.
-	noteKeptFiles = "Its files may be the erased person's, so check them and delete those that are."
+	// noteErasedFiles follows one of the others. It names no file, because the name may identify the person.
+	noteErasedFiles = "Files that an erasure deleted were left out."
 )
 
 // reportQuote returns the note of a message that has lost its quotes. If what it lost may be the author's own, it also
@@ -147,8 +146,8 @@ func (p *plan) reportQuote() string {
 		note = fmt.Sprintf(noteFiles, strings.Join(m.lostFiles, ", "))
 		reasons = append(reasons, "attachments that may repeat an erased email were left out")
 	}
-	if len(m.Attachments)+len(m.Images) > 0 {
-		note += " " + noteKeptFiles
+	if len(m.erasedFiles) > 0 {
+		note += " " + noteErasedFiles
 	}
 	if len(reasons) > 0 {
 		reason := strings.Join(reasons, "; ") + "; compare it with the original on the mail server"
@@ -186,8 +185,8 @@ func (e erasure) removeFrom(m *incoming, box *mailbox) {
 }
 
 // dropQuote gives m a text without a quote, and removes the HTML and the attached emails that repeat the quote. Other
-// files and images stay, because nothing shows whose they are. isCut means that the text may lack some of the author's
-// own words.
+// files and images stay; see [planner.findErasedFiles]. isCut means that the text may lack some of the author's own
+// words.
 func (e erasure) dropQuote(m *incoming, text string, isCut bool) {
 	reduced := *m.Message
 	_, images := mailparse.ExtractImages([]byte(m.HTML), slices.Clone(m.Images))
@@ -202,6 +201,19 @@ func (e erasure) dropQuote(m *incoming, text string, isCut bool) {
 	}
 	isStub := len(mailhtml.ToText(m.HTML)) > 2*len(m.Text) // the HTML says more than the text
 	m.Message, m.lostQuote, m.isCut = &reduced, true, m.isCut || isCut || isStub
+}
+
+// findErasedFiles returns the positions, among the attachments and then the images of m, of the files that an erasure has
+// deleted. m must quote an erased person, because in other email the same content need not be personal.
+func (p *planner) findErasedFiles(m *incoming) (positions []int, _ error) {
+	for i, f := range slices.Concat(m.Attachments, m.Images) {
+		if isErased, err := privacy.IsErasedFile(p.all, f.Data); err != nil {
+			return nil, err
+		} else if isErased {
+			positions = append(positions, i)
+		}
+	}
+	return positions, nil
 }
 
 // isRepeatedIn reports whether an attachment of m may repeat what was erased. That is certain if one of the people sent it.

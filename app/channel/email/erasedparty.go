@@ -66,13 +66,15 @@ func erasedPartiesOf(p *planner, m *incoming, parent *crm.Record) (out erasedPar
 	return out, nil
 }
 
-// quotedAuthors returns the authors of the emails in the text of m, and of those that are attached to it.
+// quotedAuthors returns the authors of the emails in the text of m, of those that are attached to it, and of
+// those that they quote.
 func quotedAuthors(m *incoming) []mention.Author {
 	authors := mention.Authors(m.Text)
 	for _, f := range m.Attachments {
-		if f.Type == "message/rfc822" {
+		if isEmail(f) {
 			original := mailparse.Parse(f.Data[:min(len(f.Data), fetchBytes)])
 			authors = append(authors, mention.Author{Address: original.From.Address, Subject: original.Subject})
+			authors = append(authors, mention.Authors(original.Text)...)
 		}
 	}
 	return authors

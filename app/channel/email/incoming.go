@@ -53,6 +53,7 @@ type incoming struct {
 	lostQuote             bool     // see dropQuote
 	isCut                 bool     // the text that it lost may be the author's own
 	lostFiles             []string // names of the attachments that it lost, and that may be the author's own
+	erasedFiles           []int    // see planner.findErasedFiles
 }
 
 // A folder is a folder under one UIDVALIDITY.
@@ -228,7 +229,9 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 		p.hold(catalog.HeldIncomplete, &crm.Error{Code: CodeUnparsed, Message: reason})
 	}
 	for i, f := range parts {
-		attach(strconv.Itoa(i), f)
+		if !slices.Contains(m.erasedFiles, i) { // the others keep their IDs, because the message may have been read before
+			attach(strconv.Itoa(i), f)
+		}
 	}
 	v[field.DeliveryNote] = crm.TextValue(channel.Clip(strings.Join(notes, " "), maxNote))
 }
@@ -271,6 +274,10 @@ func describeBounce(b *mailparse.Bounce) string {
 // maxNesting limits the levels of attached emails that are decoded to find a link.
 const maxNesting = 2
 
+func isEmail(f mail.Attachment) bool {
+	return strings.HasPrefix(f.Type, "message/") || strings.HasSuffix(strings.ToLower(f.Name), ".eml")
+}
+
 // hasSignInLink reports whether an attached email or text has a sign-in link, as when a list wraps an invitation.
 func hasSignInLink(f mail.Attachment, levels int) bool {
 	if strings.HasPrefix(f.Type, "text/") {
@@ -279,7 +286,7 @@ func hasSignInLink(f mail.Attachment, levels int) bool {
 			return true
 		}
 	}
-	if levels == 0 || !strings.HasPrefix(f.Type, "message/") && !strings.HasSuffix(strings.ToLower(f.Name), ".eml") {
+	if levels == 0 || !isEmail(f) {
 		return false
 	}
 	m := mailparse.Parse(f.Data[:min(len(f.Data), fetchBytes)])

@@ -159,6 +159,11 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 		out.hold(catalog.HeldDeleted, nil)
 	}
 	erased.removeFrom(out.message, p.box)
+	if out.message.lostQuote && len(found.erasure.people)+len(erased.quoted) > 0 {
+		if out.message.erasedFiles, err = p.findErasedFiles(out.message); err != nil {
+			return nil, err
+		}
+	}
 	if err := p.unwrapForward(out.message, &found); err != nil {
 		return nil, err
 	}
