@@ -64,6 +64,7 @@ var steps = []struct {
 	{alignLineTaxes, documentsAndLines},
 	{followConversions, nil},
 	{updatePersonalAccounts, []string{"contact"}},
+	{reportErasedEmails, []string{"activity"}},
 	{assignAccounts, nil},
 	{routeCases, []string{"case", "held_email"}},
 	{placeConversations, []string{"case", "activity"}},

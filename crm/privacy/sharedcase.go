@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 	"github.com/tradepost-crm/tradepost/crm/work"
@@ -23,7 +24,7 @@ func (d *Data) continueCase(s Step) ([]crm.Op, error) {
 	if s.Entity.Name != "case" || s.Outcome != Erased {
 		return nil, nil
 	}
-	e, id := d.view.Schema().Entity("activity"), s.Record.ID.Derive("continuation")
+	e, id := d.view.Schema().Entity("activity"), derive.ContinuationID(s.Record.ID)
 	var first crm.Row
 	var moves []crm.Op
 	for r, err := range d.view.Children(crm.Child{Entity: e, Field: e.Field(field.Case)}, s.Record.ID) {

@@ -1,0 +1,86 @@
+package channel_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+)
+
+func TestEmail_OfflineReplyInAnErasedCaseBecomesATask(t *testing.T) {
+	c := newConnectionTest(t)
+	const rui, eva, supplier = "rui@acme.test", "eva@acme.test", "rma@maker.test"
+	e := &emailTest{Node: c.hq, t: t, mail: c.mail}
+	c.hq.SetMailServer(t, c.mail.SMTPAddr, "crm@example.com")
+	account := c.branch.Create(t, "account", api.Fields{"name": "Acme"})
+	e.contact = c.branch.Create(t, "contact", api.Fields{"first_name": "Rui", "last_name": "Costa", "email": rui, "account": account})
+	evaID := c.branch.Create(t, "contact", api.Fields{"last_name": "Lima", "email": eva, "account": account})
+	c.branch.Sync(t, c.hq)
+	e.connect(c.hq.Client, api.MailboxSettings{Address: heldBox, Kind: api.MailboxSupport})
+	must(t, c.mail.Deliver(heldBox, []byte("From: "+rui+"\r\nCc: "+eva+"\r\nSubject: Asthma\r\nMessage-ID: <r1@acme.test>\r\n\r\nMy asthma")))
+	own := e.one("activity", `message_id == "r1@acme.test"`)
+	must(t, c.mail.Deliver(heldBox, []byte("From: "+eva+"\r\nSubject: Re: Asthma\r\nMessage-ID: <e1@acme.test>\r\n"+
+		"References: <r1@acme.test>\r\n\r\nWhen?\r\n\r\n> My asthma")))
+	evas := e.one("activity", `message_id == "e1@acme.test"`)
+	c.branch.Sync(t, c.hq)
+	c.branch.Disconnect(t)
+
+	const toEva = "Not sent: write to " + eva + " again"
+	var want []string
+	for _, m := range []struct {
+		email                 api.NewEmail
+		wantSubject, wantText string
+	}{
+		{api.NewEmail{Record: evas.ID, To: []string{eva}, Text: "On Friday"}, toEva, "On Friday"},
+		{api.NewEmail{Record: evas.ID, To: []string{eva}, Text: "Tell Rui Costa", Quote: true}, toEva, "Tell (erased)"},
+		{api.NewEmail{Record: evas.ID, To: []string{eva}, Cc: []string{rui}, Text: "Copied"}, toEva, "Copied"},
+		{api.NewEmail{Record: evas.ID, To: []string{eva}, Text: "Forwarded", Forward: true}, toEva, "Forwarded"},
+		{api.NewEmail{Record: evas.ID, To: []string{eva}, Text: "Draft", Draft: true}, toEva, "Draft"},
+		{api.NewEmail{Record: evas.ID, To: []string{rui, eva}, Text: "Your asthma"}, toEva, ""},
+		{api.NewEmail{Record: own.ID, To: []string{eva}, Text: "His asthma"}, toEva, ""},
+		{api.NewEmail{Record: own.ID, To: []string{supplier}, Text: "His asthma", Forward: true}, "Not sent: write to a third party again", ""},
+		{api.NewEmail{Record: own.ID, To: []string{rui}, Text: "Your asthma"}, "", ""},
+		{api.NewEmail{Record: evas.ID, To: []string{rui}, Text: "Your asthma"}, "", ""},
+	} {
+		m.email.Entity, m.email.Subject = "activity", "Re: Asthma"
+		e.wantCode("")(c.admin.Emails().Create(t.Context(), m.email))
+		if m.wantSubject != "" {
+			want = append(want, m.wantSubject+": "+m.wantText)
+		}
+	}
+	e.eraseContact()
+	c.branch.Reconnect(t)
+	c.branch.Sync(t, c.hq)
+
+	const inNewCase = `kind == "task" && done != true && owner.email == "root@example.com" && case.status != "closed" && account != null`
+	for _, n := range []*servertest.Node{c.hq, c.branch} {
+		n.WantCount(t, "activity", inNewCase, len(want))
+		n.WantCount(t, "activity", fmt.Sprintf(`kind == "task" && contact == %q`, evaID), len(want)-1)
+		if t.Failed() {
+			return
+		}
+		servertest.Eventually(t, func() error { // the final search removes the name
+			var got []string
+			for r, err := range n.Client.Records().List(t.Context(), "activity", client.Query{}) {
+				must(t, err)
+				if all := strings.ToLower(fmt.Sprintf("%s", r.Fields)); strings.Contains(all, "asthma") || strings.Contains(all, "rui") {
+					return fmt.Errorf("got %s, want nothing of the erased person", r.Fields)
+				}
+				if _, text, _ := strings.Cut(r.Text("body"), "\n\n"); r.Text("kind") == "task" {
+					got = append(got, r.Text("subject")+": "+text)
+				}
+			}
+			if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+				return fmt.Errorf("got the tasks %q, want %q", got, want)
+			}
+			return nil
+		})
+	}
+	if sent := len(c.mail.CaughtFor(rui)) + len(c.mail.CaughtFor(eva)) + len(c.mail.CaughtFor(supplier)); sent > 0 {
+		t.Errorf("got %d sent emails, want none", sent)
+	}
+}
