@@ -250,7 +250,9 @@ const SheetRow = memo(function SheetRow({
         )}
         {Boolean(row.typed.pasted) && !row.typed.unmatched && isUnnamed(row) && (
           <Text size="xs" c="var(--app-warning)" role="status">
-            {i18n.t("This pasted row has no product or description. Enter one, or remove the line.")}
+            {i18n.t(
+              "This pasted row has no product or description. Unless you enter one, the line is saved without a name.",
+            )}
           </Text>
         )}
         {Boolean(row.typed.unmatched) && !product && (
