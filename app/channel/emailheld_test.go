@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
@@ -478,6 +479,95 @@ func TestEmail_ForwardDoesNotBringBackAnErasedFile(t *testing.T) {
 
 	deliver("INBOX", "returned@x", rui, "<first@x>", "Here it is again", pdf("certificate"))
 	want("returned@x", false, "certificate.pdf")
+}
+
+func TestEmail_FileBelongsToWhoeverSentItFirst(t *testing.T) {
+	e := newEmailTest(t, "")
+	const rui, bo = "Rui Costa <rui@acme.test>", "bo@bolt.test"
+	const unsigned = "See below\r\n\r\nFrom: " + rui + "\r\nSent: Monday\r\nSubject: Asthma\r\n\r\nMy asthma"
+	const forward = unsigned + "\r\nRui"
+	deliver := func(day int, id, from, cites, text string, files ...string) {
+		lines := []string{"From: " + from, "Subject: " + id, "Message-ID: <" + id + "@x>", "References: " + cites,
+			fmt.Sprintf("Date: %d Jan 2020 10:00:00 +0000", day), "Content-Type: multipart/mixed; boundary=b", "", "--b", "", text}
+		for _, name := range files {
+			lines = append(lines, "--b", "Content-Type: application/pdf", "Content-Disposition: attachment; filename="+name, "", "%PDF-"+name)
+		}
+		e.appendAt("INBOX", time.Time{}, append(lines, "--b--")...)
+	}
+	email := func(id string) api.Record { return e.one("activity", fmt.Sprintf(`message_id == "%s@x"`, id)) }
+	want := func(id, note string, files ...string) {
+		t.Helper()
+		r := email(id)
+		e.WantColumn(t, "file", fmt.Sprintf("record == %q", r.ID), "name", files...)
+		if got := r.Text("delivery_note"); got != note {
+			t.Errorf("%s: got the note %q, want %q", id, got, note)
+		}
+	}
+	e.Patch(t, "contact", e.contact, api.Fields{"first_name": "Rui"})
+	deliver(3, "forward", bo, "", forward, "certificate", "plan") // folders are not read in the order of their dates
+	deliver(2, "own", rui, "", "My asthma", "certificate", "plan", "logo")
+	deliver(1, "first", bo, "", "My plan", "plan")
+	deliver(4, "unrelated", bo, "", "Our logo", "logo")
+	deliver(5, "excluded", bo, "", unsigned+"\r\n\r\nCall me", "logo")
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+	e.awaitSync(heldBox, 5, 0, 0)
+
+	excluded := "file:" + e.one("file", fmt.Sprintf("record == %q", email("excluded").ID)).ID
+	in := api.ErasureRequest{Records: []string{"contact:" + e.contact}, Reason: "request", Force: true, Exclude: []string{excluded}}
+	result, err := e.Client.Privacy().Erase(t.Context(), in)
+	must(t, err)
+	copies := slices.DeleteFunc(result.Records, func(r api.ErasureOutcome) bool { return !strings.Contains(r.Reason, "copy") })
+	if len(copies) != 1 || copies[0].Title != "certificate" || copies[0].Outcome != "erased" {
+		t.Errorf("got the copies %+v, want the erased certificate", copies)
+	}
+	deliver(6, "later", bo, "", forward, "certificate", "plan")
+	deliver(7, "unquoted", bo, "<own@x>", "Here they are", "certificate", "plan")
+	deliver(8, "plain", bo, "<own@x>", "Only the plan", "plan")
+	const quoteNote, filesNote = "It quotes an erased email. The quote is only on the mail server.", "Files that an erasure deleted were left out."
+	email("plain")
+	for _, resync := range []bool{false, true} {
+		if resync {
+			e.wantCode("")(e.Client.Mailboxes().Resync(t.Context(), heldBox))
+			e.awaitSync(heldBox, 7, 0, 1)
+		}
+		e.one("file", fmt.Sprintf("record == %q && sha256 != null", email("plain").ID))
+		want("forward", "", "plan")
+		want("first", "", "plan")
+		want("unrelated", "", "logo")
+		want("excluded", "", "logo")
+		want("later", quoteNote+" "+filesNote, "plan")
+		want("unquoted", filesNote, "plan")
+		want("plain", "", "plan")
+		e.WantCount(t, "held_email", `reason == "incomplete"`, 0)
+	}
+
+	// The rule is the same if a restore erases a file by its ID.
+	list := "file:" + e.one("file", fmt.Sprintf("record == %q", email("plain").ID)).ID
+	e.wantCode("")(privacy.EraseAgain(t.Context(), e.App(), []string{list}, nil))
+	deliver(9, "restored", bo, "", forward, "plan")
+	e.awaitSync(heldBox, 8, 0, 1)
+	want("restored", quoteNote, "plan")
+}
+
+func TestEmail_ErasureReachesTheEndOfAClippedCopy(t *testing.T) {
+	e := newEmailTest(t, "")
+	const rui = "From: Rui Costa <rui@acme.test>"
+	text := "Hello,\r\n\r\n" + strings.Repeat("Bronchoconstriction ", 300) + "\r\n\r\nRui"
+	forward := rui + "\r\nDate: Monday\r\nSubject: Pool\r\n\r\n" + text
+	e.Patch(t, "contact", e.contact, api.Fields{"first_name": "Rui"})
+	must(t, e.mail.Account(heldBox).Create("Junk", nil))
+	e.appendAt("INBOX", time.Time{}, rui, "Subject: Pool", "", text)
+	e.appendAt("Junk", time.Time{}, "From: bo@bolt.test", "Subject: In a word", "", "See below", "", "--- Forwarded message ---", forward)
+	intro := strings.Repeat("x", catalog.MaxPreview-len("\nFrom: Rui Cos"))
+	e.appendAt("Junk", time.Time{}, "From: bo@bolt.test", "Subject: In a name", "", intro, forward)
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+	e.awaitSync(heldBox, 1, 0, 2)
+	e.acceptHeld(e.Client, `subject == "In a word"`, "stored")
+	e.eraseContact()
+
+	const want = "See below\n\n--- Forwarded message ---\nFrom: (erased) <(erased)>\nDate: Monday\nSubject: (erased)\n\n(erased)"
+	e.WantColumn(t, "held_email", `sender == "bo@bolt.test"`, "preview", want, intro)
+	e.WantColumn(t, "case", `subject == "In a word"`, "description", want)
 }
 
 func TestEmail_LongSubjectIsKeptAboveTheBody(t *testing.T) {

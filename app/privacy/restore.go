@@ -125,7 +125,15 @@ func (x *eraser) eraseFiles(ctx context.Context, files []crm.Row) error {
 	for _, f := range files {
 		subjects = append(subjects, f.Subject())
 	}
-	return x.commit(ctx, append(x.FileEdits(files), x.EraseRecords(subjects, restoredReason))...)
+	var originals []crm.Row
+	err := x.read(ctx, func(rd *store.Reader) (err error) {
+		originals, err = privacy.OriginalFiles(recordsOf(rd), files)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return x.commit(ctx, append(x.FileEdits(originals), x.EraseRecords(subjects, restoredReason))...)
 }
 
 func (x *eraser) reopen(ctx context.Context, absent []string) error {

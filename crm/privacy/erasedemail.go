@@ -70,15 +70,12 @@ func erasedFileKey(sum string) crm.Value {
 	return crm.TextValue(crm.RecordID{}.Derive("erased file " + sum).String())
 }
 
-// FileEdits returns the edits that create a [crm.EntityErasedEmail] for each distinct content among records of files. They
-// must precede the erasure of the files, which removes their hashes.
-func (x Erasure) FileEdits(files []crm.Row) []crm.Request {
+// FileEdits returns the edits that create a [crm.EntityErasedEmail] for the content of each result of [OriginalFiles].
+// They must precede the erasure of the files, which removes their hashes.
+func (x Erasure) FileEdits(originals []crm.Row) []crm.Request {
 	var all []mention.Fingerprints
-	seen := map[string]bool{}
-	for _, f := range files {
-		if sum := f.Text(field.SHA256); sum != "" && !seen[sum] {
-			seen[sum], all = true, append(all, mention.Fingerprints{Key: sum})
-		}
+	for _, f := range originals {
+		all = append(all, mention.Fingerprints{Key: f.Text(field.SHA256)})
 	}
 	return x.fingerprintEdits(all, erasedFileKey)
 }
@@ -137,8 +134,8 @@ func ErasedAuthor(v crm.View, author mention.Author) (f mention.Fingerprints, at
 	return f, at, nil
 }
 
-// IsErasedFile reports whether the erasure of a person has deleted a file with the content. Others may have the same
-// file, such as a price list. v must be a master's.
+// IsErasedFile reports whether the erasure of a person has deleted the first file with the content. Others may have the
+// same file, such as a price list. v must be a master's.
 func IsErasedFile(v crm.View, content []byte) (bool, error) {
 	e, sum := v.Schema().EntityByID(crm.EntityErasedEmail), sha256.Sum256(content)
 	for _, err := range v.Having(e, e.FieldByID(crm.ErasedEmailMessageID), erasedFileKey(hex.EncodeToString(sum[:]))) {

@@ -56,13 +56,7 @@ func (x Erasure) Edits(p *Plan) (out []crm.Request) {
 		return outcomeFields[s.Outcome] == 0 || s.Outcome == NameRetained && s.Record.Erased()
 	})
 	slices.Reverse(steps)
-	var files []crm.Row
-	for _, s := range steps {
-		if s.Entity.Name == "file" && s.Outcome == Erased {
-			files = append(files, s.Row)
-		}
-	}
-	out = append(x.erasedEmailEdits(p), x.FileEdits(files)...)
+	out = append(x.erasedEmailEdits(p), x.FileEdits(p.files)...)
 	if slices.ContainsFunc(steps, func(s Step) bool { return s.Relation == disclosure.Self && !s.Record.Erased() }) {
 		out = append(out, x.AddressEdits(p.matcher)...)
 	}

@@ -63,7 +63,7 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.E
 		}
 	}
 	isForOthers := d.isSentToThirdParty(i)
-	isWhole := (i.isOwn() || i.isCustomer || i.isExported) && !e.System && !isForOthers
+	isWhole := (i.isOwn() || i.isCustomer || i.isExported) && !e.System && !isForOthers && !i.isCopy
 	if f := e.Field(field.Recipients); f != nil && isForOthers {
 		add(f, i.Text(field.Recipients), false)
 	}

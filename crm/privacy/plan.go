@@ -27,7 +27,7 @@ const (
 type Step struct {
 	*Item
 	Outcome Outcome
-	Reason  string    // why the record is retained
+	Reason  string    // why the record is retained, or why a file of someone else's email is erased
 	Until   time.Time // end of the retention period; zero if unknown or indefinite
 
 	continuation []crm.Op // see Data.continueCase
@@ -41,6 +41,7 @@ type Plan struct {
 	Unsearched    int       // see Data.Unsearched
 
 	matcher *mention.Matcher
+	files   []crm.Row // the erased files that are originals; see OriginalFiles
 }
 
 // closedStatuses lists, by entity, the statuses that do not block an erasure.
@@ -72,6 +73,7 @@ func PlanErasure(d *Data, now time.Time) (*Plan, error) {
 		return nil, err
 	}
 	plan, needsName := &Plan{Unsearched: d.Unsearched, matcher: d.person.Matcher}, false
+	var files []crm.Row
 	for _, i := range d.Items {
 		s := Step{Item: i, Outcome: Unchanged}
 		if s.Until, s.Reason, err = holdOn(d.view, KeepRules(rules), i.Row, now); err != nil {
@@ -85,7 +87,11 @@ func PlanErasure(d *Data, now time.Time) (*Plan, error) {
 				plan.RetainedUntil = s.Until
 			}
 		case i.isOwn() && (!i.Record.Erased() || i.Relation == disclosure.Self && len(identifiersOf(i.Row)) > 0):
-			s.Outcome = Erased
+			if s.Outcome = Erased; i.isCopy {
+				s.Reason = copyReason
+			} else if i.Entity.Name == "file" {
+				files = append(files, i.Row)
+			}
 		case applies:
 			s.Outcome = Cleaned
 		}
@@ -106,7 +112,8 @@ func PlanErasure(d *Data, now time.Time) (*Plan, error) {
 			s.Outcome, s.Reason, s.Until = NameRetained, "retained documents require the name and address", plan.RetainedUntil
 		}
 	}
-	return plan, nil
+	plan.files, err = OriginalFiles(d.view, files)
+	return plan, err
 }
 
 // holdOn returns until when and why the rules keep a record, or the document that it is a part or an attachment of.

@@ -21,6 +21,7 @@ type Item struct {
 
 	isCustomer bool // the record is, or belongs to, the person rather than their employer
 	isExported bool // the export has the whole record, but a user must select it for erasure
+	isCopy     bool // it is on someone else's email, and has the content of one of the person's files
 }
 
 func (i *Item) isOwn() bool { return i.Relation == disclosure.Self || i.Relation == disclosure.Related }
@@ -85,6 +86,9 @@ func (p *Person) Search(v Records, opts SearchOptions) (*Data, error) {
 			item := s.add(found.Row, disclosure.Mention)
 			item.Matches, item.isExported = append(item.Matches, found.Matches...), item.isExported || found.isExported
 		}
+	}
+	if err := s.addFileCopies(); err != nil {
+		return nil, err
 	}
 	for _, item := range s.Items {
 		s.refine(item)

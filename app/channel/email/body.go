@@ -6,7 +6,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
-	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
@@ -42,9 +41,27 @@ func fitBody(text, html string) storedBody {
 	if b.html, b.note = "", noteUnformatted; channel.BodyFits(b.text, "") {
 		return b
 	}
-	kib := sort.Search(channel.MaxBody>>10, func(n int) bool { return !channel.BodyFits(crm.Truncate(b.text, (n+1)<<10), "") })
-	b.text, b.note = crm.Truncate(b.text, kib<<10), noteCut
+	kib := sort.Search(channel.MaxBody>>10, func(n int) bool { return !channel.BodyFits(clipText(b.text, (n+1)<<10), "") })
+	b.text, b.note = clipText(b.text, kib<<10), noteCut
 	return b
+}
+
+// maxClipSlack is how many bytes before its limit a clipped text can end.
+const maxClipSlack = 128
+
+// clipText limits a text to n bytes. If it can, it ends the text after a line, or else after a word, because an erasure does
+// not recognize a part of a name, an address or a word.
+func clipText(s string, n int) string {
+	if len(s) > n {
+		from := max(0, n-maxClipSlack)
+		for _, separator := range []string{"\n", " "} {
+			if i := strings.LastIndex(s[from:n+1], separator); i >= 0 {
+				s = strings.TrimRight(s[:from+i], " \n")
+				break
+			}
+		}
+	}
+	return channel.Clip(s, n)
 }
 
 // withoutControls removes the characters that a text field refuses.

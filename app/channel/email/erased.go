@@ -6,6 +6,7 @@ import (
 	netmail "net/mail"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -130,9 +131,16 @@ const (
 	noteQuote   = "It quotes an erased email. The quote is only on the mail server."
 	noteAnswers = "It quotes an erased email. The quote is only on the mail server, and answers in or below it may be missing."
 	noteFiles   = "It quotes an erased email. The quote, any answers in it, and some files (%s) are only on the mail server."
-	// noteErasedFiles follows one of the others. It names no file, because the name may identify the person.
+	// noteErasedFiles names no file, because the name may identify the person.
 	noteErasedFiles = "Files that an erasure deleted were left out."
 )
+
+// wasStoredWithQuote reports whether an email, which may be empty, got its text before any erasure affected it. Reading it
+// again does not change that text.
+func wasStoredWithQuote(email crm.Row) bool {
+	opening, _, _ := strings.Cut(noteQuote, ".") // all three notes have it
+	return email.Has(field.Body) && !strings.Contains(email.Text(field.DeliveryNote), opening)
+}
 
 // reportQuote returns the note of a message that has lost its quotes. If what it lost may be the author's own, it also
 // lists the message as incomplete. Only the note names files, because an entry must not quote the message.
@@ -145,9 +153,6 @@ func (p *plan) reportQuote() string {
 	if len(m.lostFiles) > 0 {
 		note = fmt.Sprintf(noteFiles, strings.Join(m.lostFiles, ", "))
 		reasons = append(reasons, "attachments that may repeat an erased email were left out")
-	}
-	if len(m.erasedFiles) > 0 {
-		note += " " + noteErasedFiles
 	}
 	if len(reasons) > 0 {
 		reason := strings.Join(reasons, "; ") + "; compare it with the original on the mail server"
@@ -186,7 +191,7 @@ func (e erasure) removeFrom(m *incoming, box *mailbox) {
 
 // dropQuote gives m a text without a quote, and removes the HTML and the attached emails that repeat the quote. Other
 // files and images stay; see [planner.findErasedFiles]. isCut means that the text may lack some of the author's own
-// words.
+// words. It sets m.mayQuote, and also m.lostQuote if there was something to remove.
 func (e erasure) dropQuote(m *incoming, text string, isCut bool) {
 	reduced := *m.Message
 	_, images := mailparse.ExtractImages([]byte(m.HTML), slices.Clone(m.Images))
@@ -200,16 +205,22 @@ func (e erasure) dropQuote(m *incoming, text string, isCut bool) {
 		}
 	}
 	isStub := len(mailhtml.ToText(m.HTML)) > 2*len(m.Text) // the HTML says more than the text
-	m.Message, m.lostQuote, m.isCut = &reduced, true, m.isCut || isCut || isStub
+	isSame := slices.Equal(strings.Fields(text), strings.Fields(m.Text)) && len(reduced.Attachments) == len(m.Attachments)
+	m.Message, m.isCut = &reduced, m.isCut || isCut || isStub
+	m.mayQuote, m.lostQuote = true, m.lostQuote || m.isCut || !isSame
 }
 
 // findErasedFiles returns the positions, among the attachments and then the images of m, of the files that an erasure has
-// deleted. m must quote an erased person, because in other email the same content need not be personal.
+// deleted, and that m was not stored with. m must answer or quote an erased person, because in other email the same content
+// need not be personal.
 func (p *planner) findErasedFiles(m *incoming) (positions []int, _ error) {
 	for i, f := range slices.Concat(m.Attachments, m.Images) {
-		if isErased, err := privacy.IsErasedFile(p.all, f.Data); err != nil {
+		isErased, erasedErr := privacy.IsErasedFile(p.all, f.Data)
+		existing, err := p.all.Record(catalog.File, m.activity.Derive(strconv.Itoa(i)))
+		if err := cmp.Or(erasedErr, err); err != nil {
 			return nil, err
-		} else if isErased {
+		}
+		if isErased && existing == nil {
 			positions = append(positions, i)
 		}
 	}

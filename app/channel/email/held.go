@@ -148,7 +148,7 @@ func (p *plan) entrySummary(box *mailbox) channel.Values {
 		v[field.Subject] = crm.TextValue(channel.Clip(m.Subject, maxSubject))
 	}
 	if p.reason == catalog.HeldJunk && m.Bounce == nil && box.Visibility == api.VisibilityFull {
-		v[field.Preview] = crm.TextValue(channel.Clip(m.Text, catalog.MaxPreview))
+		v[field.Preview] = crm.TextValue(clipText(m.Text, catalog.MaxPreview))
 	}
 	for _, name := range []string{field.Account, field.Contact, field.Lead, field.Queue} {
 		v[name] = p.links[name]

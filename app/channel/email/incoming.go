@@ -50,7 +50,7 @@ type incoming struct {
 	rejected  error // the cause of the fallback
 
 	citesLink, lostTokens bool     // see redact
-	lostQuote             bool     // see dropQuote
+	mayQuote, lostQuote   bool     // see dropQuote
 	isCut                 bool     // the text that it lost may be the author's own
 	lostFiles             []string // names of the attachments that it lost, and that may be the author's own
 	erasedFiles           []int    // see planner.findErasedFiles
@@ -219,6 +219,9 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 	}
 	if m.lostQuote {
 		notes = append(notes, p.reportQuote())
+	}
+	if len(m.erasedFiles) > 0 {
+		notes = append(notes, noteErasedFiles)
 	}
 	if b.note != "" {
 		notes = append(notes, b.note)

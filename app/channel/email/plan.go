@@ -159,7 +159,10 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 		out.hold(catalog.HeldDeleted, nil)
 	}
 	erased.removeFrom(out.message, p.box)
-	if out.message.lostQuote && len(found.erasure.people)+len(erased.quoted) > 0 {
+	if wasStoredWithQuote(p.all.Row(existing)) {
+		out.message.lostQuote = false
+	}
+	if out.message.mayQuote && len(found.erasure.people)+len(erased.quoted) > 0 {
 		if out.message.erasedFiles, err = p.findErasedFiles(out.message); err != nil {
 			return nil, err
 		}

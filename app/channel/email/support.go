@@ -152,7 +152,7 @@ func (p *planner) caseValues(out *plan, found match) (_ channel.Values, err erro
 	}
 	v := channel.Values{
 		field.Subject:     crm.TextValue(cmp.Or(strings.TrimSpace(channel.Clip(m.Subject, maxSubject)), "(no subject)")),
-		field.Description: crm.TextValue(channel.Clip(m.withLongSubject(text), maxDescription)),
+		field.Description: crm.TextValue(clipText(m.withLongSubject(text), maxDescription)),
 		field.Origin:      crm.ChoiceValue("email"),
 		field.Account:     found.links[field.Account],
 		field.Contact:     found.links[field.Contact],

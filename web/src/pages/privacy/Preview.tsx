@@ -47,11 +47,16 @@ const toggled = (ids: string[], id: string) => (ids.includes(id) ? ids.filter((o
 // ErasurePreview shows each change of an erasure. The user can select uncertain matches and exclude records.
 export function ErasurePreview({ records, choice, onChange }: PreviewProps) {
   const isExcluded = (record: ErasureOutcome) => choice.exclude.includes(refOf(record));
+  // Of the erased records, only the copy of a file has a reason.
+  const erasedNote = (record: ErasureOutcome) =>
+    isExcluded(record)
+      ? i18n.t("Kept, without mentions of the person")
+      : record.reason && i18n.t("A copy of one of the person’s files");
   const excludable = (record: ErasureOutcome, label: ReactNode) => (
     <Checkbox
       key={refOf(record)}
       label={label}
-      description={isExcluded(record) && record.outcome === "erased" && i18n.t("Kept, without mentions of the person")}
+      description={record.outcome === "erased" && erasedNote(record)}
       checked={!isExcluded(record)}
       onChange={() =>
         onChange({
