@@ -84,3 +84,52 @@ func TestEmail_OfflineReplyInAnErasedCaseBecomesATask(t *testing.T) {
 		t.Errorf("got %d sent emails, want none", sent)
 	}
 }
+
+func TestErasure_RemovesFilesThatAnOfflineBranchAttached(t *testing.T) {
+	c := newConnectionTest(t)
+	const rui = "rui@acme.test"
+	e := &emailTest{Node: c.hq, t: t, mail: c.mail}
+	c.hq.SetMailServer(t, c.mail.SMTPAddr, "crm@example.com")
+	account := c.branch.Create(t, "account", api.Fields{"name": "Acme"})
+	e.contact = c.branch.Create(t, "contact", api.Fields{"first_name": "Rui", "last_name": "Costa", "email": rui, "account": account})
+	oldCase := c.branch.Create(t, "case", api.Fields{"subject": "Asthma", "account": account, "contact": e.contact})
+	attachInternalFile(t, c.branch, "case", oldCase)
+	c.branch.Sync(t, c.hq)
+	c.branch.Disconnect(t)
+
+	forward := api.NewEmail{Entity: "case", Record: oldCase, To: []string{"rma@maker.test"}, Subject: "Fwd", Text: "See", Forward: true}
+	e.wantCode("")(c.admin.Emails().Create(t.Context(), forward))
+	newCase := c.branch.Create(t, "case", api.Fields{"subject": "Inhaler", "account": account, "contact": e.contact})
+	note := func(fields api.Fields) string {
+		fields["kind"], fields["subject"], fields["at"] = "note", "Certificate", "2026-03-02T08:00:00Z"
+		return c.branch.Create(t, "activity", fields)
+	}
+	for entity, ids := range map[string][]string{
+		"contact":  {e.contact},
+		"case":     {oldCase, newCase},
+		"activity": {note(api.Fields{"contact": e.contact}), note(api.Fields{"case": oldCase}), note(api.Fields{"case": newCase})},
+	} {
+		for _, id := range ids {
+			attachInternalFile(t, c.branch, entity, id)
+		}
+	}
+	kept := attachInternalFile(t, c.branch, "account", account)
+	e.eraseContact()
+	c.branch.Reconnect(t)
+	c.branch.Sync(t, c.hq)
+
+	for _, n := range []*servertest.Node{c.hq, c.branch} {
+		n.WantCount(t, "activity", `subject == "Certificate"`, 0)
+		n.WantCount(t, "file", `name == "a.txt"`, 1)
+		n.WantCount(t, "file", `name == "a.txt" && entity == "account"`, 1)
+		must(t, n.Blobs().Collect(t.Context()))
+		var stored []string
+		for info, err := range n.Blobs().Store().List(t.Context()) {
+			must(t, err)
+			stored = append(stored, info.ID.Owner.String())
+		}
+		if slices.ContainsFunc(stored, func(owner string) bool { return owner != kept }) {
+			t.Errorf("got the content of the files %q, want only that of %s", stored, kept)
+		}
+	}
+}

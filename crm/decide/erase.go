@@ -311,12 +311,23 @@ func (d *decider) reportErasedEdit(i int, r *crm.Record, op *crm.Op) {
 func (d *decider) anonymizeIfUnawareOfErasure(r, erased *crm.Record) {
 	e := d.Schema().EntityByID(r.Entity)
 	i := slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return op.Ref() == r.Ref() })
-	if i < 0 || r.Erased() || !slices.Contains(d.created, r.Ref()) || d.authorSaw(erased.Cell(crm.FieldErasureStatus).Stamp, &d.m.Ops[i]) ||
-		hasAmounts(e) {
+	if i < 0 || r.Erased() || !slices.Contains(d.created, r.Ref()) || hasAmounts(e) {
 		return
 	}
-	d.anonymize(e, r, isStructural)
-	d.reportErasedEdit(i, r, &d.m.Ops[i])
+	stamp := erased.Cell(crm.FieldErasureStatus).Stamp
+	erasedOnArrival := !d.env.AtMaster && stamp == d.stamp // as is an email, together with the files that it forwards
+	if erasedOnArrival || !d.authorSaw(stamp, &d.m.Ops[i]) {
+		d.anonymize(e, r, isStructural)
+		d.reportErasedEdit(i, r, &d.m.Ops[i])
+	}
+}
+
+// FollowErasure treats r, which belongs to target without linking to it, like a record that links to target: if r is
+// new and its author could not have known that target was erased, r is erased too. Only the masters do this.
+func (dr *Draft) FollowErasure(r, target *crm.Record) {
+	if !dr.Optimistic() && target.Erased() {
+		dr.d.anonymizeIfUnawareOfErasure(r, target)
+	}
 }
 
 // withoutErasedValues returns ops with the values removed from every op that edits or links to an erased

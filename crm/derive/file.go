@@ -31,7 +31,8 @@ func placeFiles(d *decide.Draft) error {
 	return nil
 }
 
-// placeFile gives a file the territory and account of the record that it is attached to.
+// placeFile gives a file the territory and account of the record that it is attached to. It erases a new file of an erased
+// record, because no search could tell later whose file it is.
 func (e entity) placeFile(d *decide.Draft, file *crm.Record) error {
 	targetEntity := e.entityNamed(d, e.Row(file).Text(field.Entity))
 	id, parseErr := crm.ParseRecordID(e.Row(file).Text(field.Record))
@@ -45,6 +46,7 @@ func (e entity) placeFile(d *decide.Draft, file *crm.Record) error {
 	if target == nil || err != nil {
 		return err
 	}
+	d.FollowErasure(file, target)
 	if moved, err := d.MoveToRootOf(file, target); !moved || err != nil {
 		return err
 	}
