@@ -94,16 +94,25 @@ func TestErasure_RemovesFilesThatAnOfflineBranchAttached(t *testing.T) {
 	e.contact = c.branch.Create(t, "contact", api.Fields{"first_name": "Rui", "last_name": "Costa", "email": rui, "account": account})
 	oldCase := c.branch.Create(t, "case", api.Fields{"subject": "Asthma", "account": account, "contact": e.contact})
 	attachInternalFile(t, c.branch, "case", oldCase)
+	agentID := c.hq.Create(t, "user", api.Fields{"email": "ulf@example.com", "name": "Ulf", "roles": []string{"service"},
+		"site": c.branch.Identity().Site})
 	c.branch.Sync(t, c.hq)
+	agent := c.branch.ClientOf(t, agentID)
 	c.branch.Disconnect(t)
 
 	forward := api.NewEmail{Entity: "case", Record: oldCase, To: []string{"rma@maker.test"}, Subject: "Fwd", Text: "See", Forward: true}
-	e.wantCode("")(c.admin.Emails().Create(t.Context(), forward))
-	newCase := c.branch.Create(t, "case", api.Fields{"subject": "Inhaler", "account": account, "contact": e.contact})
+	e.wantCode("")(agent.Emails().Create(t.Context(), forward))
+	create := func(entity string, fields api.Fields) string {
+		created, err := agent.Records().Create(t.Context(), entity, fields, 0)
+		must(t, err)
+		return created.Item.ID
+	}
+	newCase := create("case", api.Fields{"subject": "Inhaler", "account": account, "contact": e.contact})
 	note := func(fields api.Fields) string {
 		fields["kind"], fields["subject"], fields["at"] = "note", "Certificate", "2026-03-02T08:00:00Z"
-		return c.branch.Create(t, "activity", fields)
+		return create("activity", fields)
 	}
+	info := client.FileInfo{Name: "a.txt", Size: 4, ModifiedAt: c.clock.Now()}
 	for entity, ids := range map[string][]string{
 		"contact":  {e.contact},
 		"case":     {oldCase, newCase},
@@ -111,6 +120,7 @@ func TestErasure_RemovesFilesThatAnOfflineBranchAttached(t *testing.T) {
 	} {
 		for _, id := range ids {
 			attachInternalFile(t, c.branch, entity, id)
+			e.wantCode("")(agent.Files().Attach(t.Context(), entity, id, info, strings.NewReader("scan")))
 		}
 	}
 	kept := attachInternalFile(t, c.branch, "account", account)
@@ -120,6 +130,7 @@ func TestErasure_RemovesFilesThatAnOfflineBranchAttached(t *testing.T) {
 
 	for _, n := range []*servertest.Node{c.hq, c.branch} {
 		n.WantCount(t, "activity", `subject == "Certificate"`, 0)
+		n.WantCount(t, "review", `kind == "parked"`, 0)
 		n.WantCount(t, "file", `name == "a.txt"`, 1)
 		n.WantCount(t, "file", `name == "a.txt" && entity == "account"`, 1)
 		must(t, n.Blobs().Collect(t.Context()))

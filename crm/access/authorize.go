@@ -89,10 +89,17 @@ func (s *Scope) authorize(d *decide.Draft, op *crm.Op) error {
 	if denied == nil && err == nil {
 		r, denied, err = s.checkPlacement(d, op)
 	}
-	if denied == nil || err != nil {
+	if denied == nil || err != nil || s.isLateEditOfErasedFile(d, op, r) {
 		return err
 	}
 	return s.refuse(d, r, denied)
+}
+
+// isLateEditOfErasedFile reports whether a branch has created or changed a file that is erased now. Such a file names no
+// record to inherit permissions from. The op's values were dropped, whereas parking it would keep them and the content.
+func (s *Scope) isLateEditOfErasedFile(d *decide.Draft, op *crm.Op, r *crm.Record) bool {
+	isFile := s.view.Schema().EntityByID(op.Entity).Name == attachmentEntity
+	return isFile && !d.Optimistic() && !d.AtMaster() && r.Erased() && actionOf(op) == Edit
 }
 
 // checkOp checks whether the actor may perform op, which is one of ops. If not, it returns the record that

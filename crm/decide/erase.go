@@ -309,24 +309,35 @@ func (d *decider) reportErasedEdit(i int, r *crm.Record, op *crm.Op) {
 // author could not have known of the erasure. Records with amounts, such as sales documents and
 // opportunities, are kept as entered, because goods may already be in transit.
 func (d *decider) anonymizeIfUnawareOfErasure(r, erased *crm.Record) {
-	e := d.Schema().EntityByID(r.Entity)
-	i := slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return op.Ref() == r.Ref() })
-	if i < 0 || r.Erased() || !slices.Contains(d.created, r.Ref()) || hasAmounts(e) {
-		return
-	}
-	stamp := erased.Cell(crm.FieldErasureStatus).Stamp
-	erasedOnArrival := !d.env.AtMaster && stamp == d.stamp // as is an email, together with the files that it forwards
-	if erasedOnArrival || !d.authorSaw(stamp, &d.m.Ops[i]) {
-		d.anonymize(e, r, isStructural)
-		d.reportErasedEdit(i, r, &d.m.Ops[i])
+	i, e := d.creatingOp(r), d.Schema().EntityByID(r.Entity)
+	if i >= 0 && !hasAmounts(e) && !d.authorSaw(erased.Cell(crm.FieldErasureStatus).Stamp, &d.m.Ops[i]) {
+		d.eraseOnArrival(i, r)
 	}
 }
 
-// FollowErasure treats r, which belongs to target without linking to it, like a record that links to target: if r is
-// new and its author could not have known that target was erased, r is erased too. Only the masters do this.
+// FollowErasure erases r if it is new and target, to which it is attached, is erased. Only the masters do this.
 func (dr *Draft) FollowErasure(r, target *crm.Record) {
-	if !dr.Optimistic() && target.Erased() {
-		dr.d.anonymizeIfUnawareOfErasure(r, target)
+	if dr.Optimistic() || !target.Erased() {
+		return
+	}
+	if i := dr.d.creatingOp(r); i >= 0 {
+		dr.d.eraseOnArrival(i, r)
+	}
+}
+
+// creatingOp returns the index of the op that created r, or -1 if there is none.
+func (d *decider) creatingOp(r *crm.Record) int {
+	if !slices.Contains(d.created, r.Ref()) {
+		return -1
+	}
+	return slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return op.Ref() == r.Ref() })
+}
+
+// eraseOnArrival makes a placeholder of the record that op i created, and tells its author.
+func (d *decider) eraseOnArrival(i int, r *crm.Record) {
+	if !r.Erased() {
+		d.anonymize(d.Schema().EntityByID(r.Entity), r, isStructural)
+		d.reportErasedEdit(i, r, &d.m.Ops[i])
 	}
 }
 
