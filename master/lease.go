@@ -61,14 +61,7 @@ func (l *leaseSigner) reconcileLease(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	op := crm.Op{
-		Kind:        crm.OpPatch,
-		Entity:      crm.EntityNode,
-		Record:      s.Info.Record,
-		BaseVersion: s.Info.RecordVersion,
-		Cells:       []crm.Input{{Field: crm.NodeLease, Value: crm.TextValue(signedLease)}},
-	}
-	_, err = l.committer.Commit(ctx, crm.Request{Actor: "cluster", Intent: "lease.sign", Ops: []crm.Op{op}})
+	_, err = l.committer.Commit(ctx, ownRecordEdit("lease.sign", s.Info, textChange{crm.NodeLease, s.Info.Lease, signedLease}))
 	if err == nil {
 		l.last = next
 	}

@@ -21,34 +21,47 @@ func (m *membership) updateOwnNodeRecord(ctx context.Context) error {
 	if id, _, _ := m.raftNode.Leader(); !listed || !n.Active || id == "" {
 		return nil
 	}
-	auditHead := m.auditHeadToPublish(n)
-	var cells []crm.Input
-	for _, c := range []struct {
-		field              crm.FieldID
-		oldValue, newValue string
-	}{
-		{crm.NodeSyncAddr, n.SyncAddr, m.cfg.SyncAddress},
-		{crm.NodeURL, n.URL, cmp.Or(m.cfg.URL, n.URL)},
-		{crm.NodeCity, n.City, m.cfg.City},
-		{crm.NodeRaftAddr, n.RaftAddr, m.cfg.RaftAddress},
-		{crm.NodeAuditHead, n.AuditHead, auditHead},
-	} {
-		if c.oldValue != c.newValue {
-			cells = append(cells, crm.Input{Field: c.field, Value: crm.TextValue(c.newValue)})
-		}
-	}
+	req := ownRecordEdit("node.announce", n,
+		textChange{crm.NodeSyncAddr, n.SyncAddr, m.cfg.SyncAddress},
+		textChange{crm.NodeURL, n.URL, cmp.Or(m.cfg.URL, n.URL)},
+		textChange{crm.NodeCity, n.City, m.cfg.City},
+		textChange{crm.NodeRaftAddr, n.RaftAddr, m.cfg.RaftAddress},
+		textChange{crm.NodeAuditHead, n.AuditHead, m.auditHeadToPublish(n)})
+	op := &req.Ops[0]
 	if n.MaxProtocol != m.cfg.Protocol {
-		cells = append(cells, crm.Input{Field: crm.NodeProtocol, Value: crm.IntegerValue(int64(m.cfg.Protocol))})
+		op.Cells = append(op.Cells, crm.Input{Field: crm.NodeProtocol, Value: crm.IntegerValue(int64(m.cfg.Protocol))})
 	}
-	if len(cells) == 0 {
+	if len(op.Cells) == 0 {
 		return nil
 	}
-	m.log.Info("updating this master's node record", "fields", len(cells))
+	m.log.Info("updating this master's node record", "fields", len(op.Cells))
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
-	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, BaseVersion: n.RecordVersion, Cells: cells}
-	_, err := m.committer.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{op}})
+	_, err := m.committer.Commit(ctx, req)
 	return err
+}
+
+type textChange struct {
+	field              crm.FieldID
+	oldValue, newValue string
+}
+
+// ownRecordEdit returns a master's edit of its own node record. It has one op, with the values that differ.
+//
+// After a restart or a timeout, self can lack an earlier edit of the master that is still being committed. The new edit
+// would then conflict with it and leave a review item. Guards make it fail instead, and the next round repeats it.
+func ownRecordEdit(intent string, self syncserver.NodeInfo, changes ...textChange) crm.Request {
+	req := crm.Request{Actor: "cluster", Intent: intent}
+	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: self.Record, BaseVersion: self.RecordVersion}
+	for _, c := range changes {
+		if c.oldValue != c.newValue {
+			op.Cells = append(op.Cells, crm.Input{Field: c.field, Value: crm.TextValue(c.newValue)})
+			req.Guards = append(req.Guards, crm.Guard{
+				Kind: crm.GuardEquals, Entity: op.Entity, Record: op.Record, Field: c.field, Value: crm.TextValue(c.oldValue)})
+		}
+	}
+	req.Ops = []crm.Op{op}
+	return req
 }
 
 // auditHeadToPublish returns the current head of this master's audit log, or the last published head if
